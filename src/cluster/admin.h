@@ -16,8 +16,9 @@
 #include <memory>
 #include <string>
 
-#include "apiserver/http/http_server.h"
+#include "apiserver/http/transport.h"
 #include "cluster/members.h"
+#include "http/http_server.h"
 
 namespace skiff::cluster {
 

@@ -25,6 +25,7 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
       metrics_(metrics),
       threads_(std::min(uv_available_parallelism(), kMostThreads)) {
   apiserver::http::ConnectionLimits limits;
+  limits.reject = apiserver::http::Refusal;
   limits.servers = threads_.size();
   limits.parser.in_parts = apiserver::http::IsProxied;
   for (Thread& thread : threads_) {

@@ -18,10 +18,11 @@
 #include "absl/status/status.h"
 #include "apiserver/aggregation/aggregator.h"
 #include "apiserver/http/api_handler.h"
-#include "apiserver/http/http_server.h"
+#include "apiserver/http/transport.h"
 #include "base/tls.h"
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
+#include "http/http_server.h"
 
 namespace skiff::cluster {
 

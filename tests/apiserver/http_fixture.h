@@ -18,11 +18,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "apiserver/http/api_handler.h"
-#include "apiserver/http/http_server.h"
+#include "apiserver/http/transport.h"
 #include "apiserver/rest/server.h"
 #include "base/notification.h"
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
+#include "http/http_server.h"
 
 namespace skiff::apiserver::http {
 
@@ -46,6 +47,7 @@ class ServedApi {
     ready.WaitForNotification();
     handler_ = std::make_unique<ApiHandler>(server_.get(), &http_loop_, nodes, &metrics_,
                                             std::move(access));
+    limits.reject = Refusal;
     http_ = std::make_unique<HttpServer>(
         &http_loop_, limits,
         [this](std::shared_ptr<Exchange> exchange) { handler_->Handle(std::move(exchange)); },

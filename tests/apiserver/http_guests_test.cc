@@ -3,8 +3,9 @@
 #include <map>
 #include <string>
 
-#include "apiserver/http/guests.h"
+#include "apiserver/http/transport.h"
 #include "base/sim_executor.h"
+#include "http/guests.h"
 
 namespace skiff::apiserver::http {
 namespace {

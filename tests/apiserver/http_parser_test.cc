@@ -1,7 +1,8 @@
 #include <catch2/catch.hpp>
 
 #include "absl/strings/str_cat.h"
-#include "apiserver/http/parser.h"
+#include "apiserver/http/transport.h"
+#include "http/parser.h"
 
 namespace skiff::apiserver::http {
 namespace {

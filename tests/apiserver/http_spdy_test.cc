@@ -1,6 +1,7 @@
 // SPDY/3.1 itself, and exec and attach over it.
 #include "absl/strings/escaping.h"
-#include "apiserver/http/spdy.h"
+#include "apiserver/http/transport.h"
+#include "http/spdy.h"
 #include "tests/apiserver/spdy_fixture.h"
 
 namespace skiff::apiserver::http {

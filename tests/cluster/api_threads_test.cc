@@ -1,6 +1,7 @@
 #include "cluster/api_threads.h"
 
-#include "apiserver/http/bind.h"
+#include "apiserver/http/transport.h"
+#include "http/bind.h"
 #include "tests/apiserver/http_fixture.h"
 
 namespace skiff::cluster {

@@ -2,10 +2,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "apiserver/http/parser.h"
-#include "apiserver/http/spdy.h"
-#include "apiserver/http/websocket.h"
+#include "apiserver/http/transport.h"
 #include "base/status.h"
+#include "http/parser.h"
+#include "http/spdy.h"
+#include "http/websocket.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace skiff::fuzz {

@@ -10,9 +10,9 @@
 #include "absl/strings/strip.h"
 #include "api/errors.h"
 #include "api/validation/addresses.h"
-#include "apiserver/http/parser.h"
-#include "apiserver/http/websocket.h"
 #include "base/status.h"
+#include "http/parser.h"
+#include "http/websocket.h"
 
 namespace skiff::apiserver::http {
 namespace {

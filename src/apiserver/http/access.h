@@ -8,8 +8,9 @@
 #include "absl/status/statusor.h"
 #include "apiserver/auth/authenticator.h"
 #include "apiserver/auth/authorizer.h"
-#include "apiserver/http/message.h"
 #include "apiserver/http/request_info.h"
+#include "apiserver/http/transport.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

@@ -100,13 +100,6 @@ void SendJson(Exchange& exchange, int status, std::string json) {
   SendReadable(exchange, std::move(response));
 }
 
-void SendText(Exchange& exchange, int status, std::string text) {
-  Response response = Response::Text(status, std::move(text));
-  response.headers.emplace_back("Cache-Control", kPrivate);
-  response.headers.emplace_back("X-Content-Type-Options", "nosniff");
-  exchange.Send(std::move(response));
-}
-
 Document MakeDocument(std::shared_ptr<const std::string> body, std::string content_type) {
   // The same document has the same tag in every process.
   std::string tag = absl::StrCat("\"", absl::Hex(Fnv1a(*body), absl::kZeroPad16), "\"");

@@ -7,8 +7,9 @@
 
 #include "absl/status/status.h"
 #include "api/object.h"
-#include "apiserver/http/message.h"
 #include "apiserver/http/negotiate.h"
+#include "apiserver/http/transport.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 
@@ -16,9 +17,6 @@ namespace skiff::apiserver::http {
 inline std::shared_ptr<const std::string> Shared(std::string text) {
   return std::make_shared<const std::string>(std::move(text));
 }
-
-// Cache-Control of answers that are true for now, and for whoever asked.
-inline constexpr char kPrivate[] = "no-cache, private";
 
 // Whole; JSON that a person reads comes in lines.
 void SendReadable(Exchange& exchange, Response response);
@@ -30,9 +28,6 @@ void SendError(Exchange& exchange, const absl::Status& error,
 
 // To a request that is too large or malformed.
 Response Refusal(int status, const std::string& text);
-
-// A plain text.
-void SendText(Exchange& exchange, int status, std::string text);
 
 // A stored object in `format`, or its Table or metadata. `warnings` go into Warning headers.
 void SendObject(Exchange& exchange, int status, const api::ObjectPtr& object, const Format& format,

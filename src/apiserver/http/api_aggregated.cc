@@ -5,7 +5,7 @@
 #include "apiserver/http/api_handler.h"
 #include "apiserver/http/proxy_session.h"
 #include "apiserver/http/request_info.h"
-#include "apiserver/http/tcp_stream.h"
+#include "http/tcp_stream.h"
 
 namespace skiff::apiserver::http {
 namespace {

@@ -13,8 +13,8 @@
 #include "apiserver/http/port_streams.h"
 #include "apiserver/http/process_channels.h"
 #include "apiserver/http/process_streams.h"
-#include "apiserver/http/websocket_tunnel.h"
 #include "base/status.h"
+#include "http/websocket_tunnel.h"
 
 namespace skiff::apiserver::http {
 namespace {

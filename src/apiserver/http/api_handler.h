@@ -14,14 +14,15 @@
 #include "apiserver/http/discovery.h"
 #include "apiserver/http/fan_out.h"
 #include "apiserver/http/long_work.h"
-#include "apiserver/http/message.h"
 #include "apiserver/http/negotiate.h"
 #include "apiserver/http/request_info.h"
+#include "apiserver/http/transport.h"
 #include "apiserver/openapi/openapi.h"
 #include "apiserver/rest/server.h"
 #include "base/metrics.h"
 #include "base/uv_executor.h"
 #include "client/node_api.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

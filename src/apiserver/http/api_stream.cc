@@ -13,10 +13,10 @@
 #include "apiserver/http/options.h"
 #include "apiserver/http/pod_host.h"
 #include "apiserver/http/table.h"
-#include "apiserver/http/websocket_answer.h"
 #include "apiserver/rest/selection.h"
 #include "base/big_endian.h"
 #include "base/status.h"
+#include "http/websocket_answer.h"
 
 namespace skiff::apiserver::http {
 namespace {

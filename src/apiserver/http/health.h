@@ -5,8 +5,9 @@
 #include <memory>
 
 #include "absl/strings/string_view.h"
-#include "apiserver/http/message.h"
+#include "apiserver/http/transport.h"
 #include "apiserver/rest/server.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

@@ -12,8 +12,9 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "apiserver/http/message.h"
+#include "apiserver/http/transport.h"
 #include "base/executor.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

@@ -11,11 +11,12 @@
 
 #include "absl/status/statusor.h"
 #include "api/errors.h"
-#include "apiserver/http/message.h"
 #include "apiserver/http/negotiate.h"
 #include "apiserver/http/table.h"
+#include "apiserver/http/transport.h"
 #include "apiserver/rest/server.h"
 #include "client/node_api.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "api/errors.h"
-#include "apiserver/http/websocket_channels.h"
+#include "http/websocket_channels.h"
 
 namespace skiff::apiserver::http {
 namespace {

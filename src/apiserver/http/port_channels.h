@@ -12,7 +12,8 @@
 
 #include "absl/status/statusor.h"
 #include "apiserver/http/port_session.h"
-#include "apiserver/http/websocket.h"
+#include "apiserver/http/transport.h"
+#include "http/websocket.h"
 
 namespace skiff::apiserver::http {
 

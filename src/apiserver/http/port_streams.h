@@ -10,7 +10,8 @@
 #include <memory>
 
 #include "apiserver/http/port_session.h"
-#include "apiserver/http/spdy.h"
+#include "apiserver/http/transport.h"
+#include "http/spdy.h"
 
 namespace skiff::apiserver::http {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "apiserver/http/websocket_channels.h"
+#include "http/websocket_channels.h"
 
 namespace skiff::apiserver::http {
 namespace {

@@ -9,8 +9,9 @@
 
 #include <memory>
 
-#include "apiserver/http/message.h"
 #include "apiserver/http/process_session.h"
+#include "apiserver/http/transport.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "apiserver/http/spdy.h"
+#include "http/spdy.h"
 
 namespace skiff::apiserver::http {
 namespace {

@@ -5,8 +5,9 @@
 // Threads: the server's loop.
 #pragma once
 
-#include "apiserver/http/message.h"
 #include "apiserver/http/process_session.h"
+#include "apiserver/http/transport.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

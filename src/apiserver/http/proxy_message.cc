@@ -12,8 +12,8 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "apiserver/http/websocket.h"
 #include "base/percent_encode.h"
+#include "http/websocket.h"
 
 namespace skiff::apiserver::http {
 namespace {

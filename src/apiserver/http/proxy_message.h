@@ -9,7 +9,8 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "apiserver/http/message.h"
+#include "apiserver/http/transport.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
 #include "apiserver/http/answer.h"
-#include "apiserver/http/parser.h"
 #include "base/status.h"
 #include "base/tls.h"
+#include "http/parser.h"
 
 namespace skiff::apiserver::http {
 namespace {

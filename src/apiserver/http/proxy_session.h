@@ -10,11 +10,12 @@
 #include <optional>
 #include <string>
 
-#include "apiserver/http/message.h"
 #include "apiserver/http/proxy_message.h"
+#include "apiserver/http/transport.h"
 #include "base/executor.h"
 #include "base/process_stream.h"
 #include "base/tls.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 

@@ -4,7 +4,8 @@
 #pragma once
 
 #include "absl/strings/string_view.h"
-#include "apiserver/http/message.h"
+#include "apiserver/http/transport.h"
+#include "http/message.h"
 
 namespace skiff::apiserver::http {
 
