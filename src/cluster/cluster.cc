@@ -35,13 +35,11 @@
 #include "cluster/object_calls.h"
 #include "cluster/objects.h"
 #include "cluster/open_streams.h"
+#include "cluster/option_checks.h"
 #include "cluster/subscription.h"
 #include "cluster/user_client.h"
 #include "cluster/virtual_time.h"
 #include "http/bind.h"
-#include "runtime/host_check.h"
-#include "store/member_note.h"
-#include "store/snapshot_file.h"
 
 namespace skiff {
 namespace cluster {
@@ -65,68 +63,6 @@ std::shared_ptr<LogSink> SinkFor(LogVerbosity verbosity) {
       return StderrSink(LogLevel::kDebug);
   }
   return nullptr;
-}
-
-absl::Status CheckMembers(const ClusterOptions& options) {
-  if (options.members < 1 || options.members > 7) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("option members: ", options.members, " is not from 1 to 7"));
-  }
-  if (options.members == 1) return absl::OkStatus();
-  if (!options.data_dir.empty() || options.member) {
-    return absl::InvalidArgumentError(
-        "option members: several members in one process keep what they store in memory: leave out "
-        "the data directory, or run each member as a process of its own (skiff server)");
-  }
-  if (options.clock == ClockKind::kReal) return absl::OkStatus();
-  if (!options.listen.empty()) {
-    return absl::InvalidArgumentError(
-        "option listen: with several members a virtual clock stands still while an HTTP request "
-        "waits for their answer; take a real clock, one member, or the calls of the library");
-  }
-  if (options.runtime != RuntimeKind::kFake || !options.extensions.runtimes.empty()) {
-    return absl::InvalidArgumentError(
-        "option members: on a virtual clock several members need the runtime fake, without "
-        "runtimes of your own; take a real clock, or one member");
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckOptions(const ClusterOptions& options) {
-  if (options.nodes < 0 || options.nodes > 1000) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("option nodes: ", options.nodes, " is not from 0 to 1000"));
-  }
-  const bool real =
-      options.runtime == RuntimeKind::kLinux || options.runtime == RuntimeKind::kProcess;
-  if (options.nodes > 0 && real && geteuid() != 0) {
-    return absl::PermissionDeniedError(
-        "running real pods needs root: run as root, choose the fake runtime, or take 0 nodes");
-  }
-  if (options.runtime == RuntimeKind::kCustom && options.extensions.runtimes.empty()) {
-    return absl::InvalidArgumentError(
-        "option runtime: it is to be a custom one, but extensions.runtimes is empty");
-  }
-  if (options.member && (options.data_dir.empty() || options.clock == ClockKind::kVirtual)) {
-    return absl::InvalidArgumentError("option member: it needs a data directory, and a real clock");
-  }
-  if (options.clock == ClockKind::kVirtual && real) {
-    return absl::InvalidArgumentError(
-        "option clock: a virtual clock needs simulated pods; take the runtime fake, or one of your "
-        "own");
-  }
-  SKIFF_RETURN_IF_ERROR(CheckMembers(options));
-  if (options.clock == ClockKind::kReal && (options.permute_order || options.seed.has_value())) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "option ", options.permute_order ? "permute_order" : "seed", ": it needs a virtual clock"));
-  }
-  for (const std::string& name : options.controllers_off) {
-    const std::set<std::string>& known = controllers::ControllerManager::Names();
-    if (known.contains(name)) continue;
-    return absl::InvalidArgumentError(absl::StrCat(
-        "option controllers_off: \"", name, "\" is not one of ", absl::StrJoin(known, ", ")));
-  }
-  return CheckRuntimes(options.extensions.runtimes);
 }
 
 class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
@@ -743,52 +679,6 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Open(ClusterOptions options) {
   auto opened = std::make_unique<cluster::LocalCluster>(std::move(options));
   SKIFF_RETURN_IF_ERROR(opened->Start());
   return opened;
-}
-
-absl::StatusOr<SnapshotInfo> Cluster::SaveOffline(const std::string& data_dir,
-                                                  const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved,
-                         store::SaveOffline(cluster::StoreOf(data_dir), path));
-  return SnapshotInfo{saved.revision, saved.objects, saved.bytes};
-}
-
-absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
-                                                      const std::string& data_dir,
-                                                      const std::optional<MemberOptions>& member) {
-  if (data_dir.empty()) {
-    return absl::InvalidArgumentError("data_dir: name the new directory that is to hold it");
-  }
-  if (cluster::HasStore(data_dir)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(data_dir, " is not empty: restore into a new data directory"));
-  }
-  raft::MemberId id = 1;
-  std::string note;
-  std::optional<cluster::MemberIdentity> identity;
-  if (member && !member->token.empty()) {
-    return absl::InvalidArgumentError(
-        "the member's token: a restored cluster is a new one, which its first member does not "
-        "join");
-  }
-  SKIFF_RETURN_IF_ERROR(store::VerifySnapshot(path).status());  // Before anything is made.
-  if (member) {
-    SKIFF_ASSIGN_OR_RETURN(
-        identity, cluster::IdentifyMember(*member, data_dir, SystemClock().Now(), Logger()));
-    id = identity->id;
-    note = store::MemberNote(identity->name, identity->address);
-  }
-  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary restored,
-                         store::RestoreSnapshot(path, cluster::StoreOf(data_dir), id, note));
-  if (identity) SKIFF_RETURN_IF_ERROR(cluster::BeginLife(&*identity, data_dir));
-  return SnapshotInfo{restored.revision, restored.objects, restored.bytes};
-}
-
-std::vector<HostCheck> CheckHost() {
-  std::vector<HostCheck> out;
-  for (const runtime::CheckResult& check : runtime::CheckHost()) {
-    out.push_back({check.name, check.ok, check.detail, check.remedy});
-  }
-  return out;
 }
 
 }  // namespace skiff

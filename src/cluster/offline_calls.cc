@@ -1,0 +1,60 @@
+// The public calls that need no open cluster: offline snapshots and the host check.
+#include "absl/strings/str_cat.h"
+#include "base/clock.h"
+#include "base/status.h"
+#include "cluster/home.h"
+#include "cluster/member_identity.h"
+#include "runtime/host_check.h"
+#include "skiff/cluster.h"
+#include "store/member_note.h"
+#include "store/snapshot_file.h"
+
+namespace skiff {
+
+absl::StatusOr<SnapshotInfo> Cluster::SaveOffline(const std::string& data_dir,
+                                                  const std::string& path) {
+  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved,
+                         store::SaveOffline(cluster::StoreOf(data_dir), path));
+  return SnapshotInfo{saved.revision, saved.objects, saved.bytes};
+}
+
+absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
+                                                      const std::string& data_dir,
+                                                      const std::optional<MemberOptions>& member) {
+  if (data_dir.empty()) {
+    return absl::InvalidArgumentError("data_dir: name the new directory that is to hold it");
+  }
+  if (cluster::HasStore(data_dir)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(data_dir, " is not empty: restore into a new data directory"));
+  }
+  raft::MemberId id = 1;
+  std::string note;
+  std::optional<cluster::MemberIdentity> identity;
+  if (member && !member->token.empty()) {
+    return absl::InvalidArgumentError(
+        "the member's token: a restored cluster is a new one, which its first member does not "
+        "join");
+  }
+  SKIFF_RETURN_IF_ERROR(store::VerifySnapshot(path).status());  // Before anything is made.
+  if (member) {
+    SKIFF_ASSIGN_OR_RETURN(
+        identity, cluster::IdentifyMember(*member, data_dir, SystemClock().Now(), Logger()));
+    id = identity->id;
+    note = store::MemberNote(identity->name, identity->address);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary restored,
+                         store::RestoreSnapshot(path, cluster::StoreOf(data_dir), id, note));
+  if (identity) SKIFF_RETURN_IF_ERROR(cluster::BeginLife(&*identity, data_dir));
+  return SnapshotInfo{restored.revision, restored.objects, restored.bytes};
+}
+
+std::vector<HostCheck> CheckHost() {
+  std::vector<HostCheck> out;
+  for (const runtime::CheckResult& check : runtime::CheckHost()) {
+    out.push_back({check.name, check.ok, check.detail, check.remedy});
+  }
+  return out;
+}
+
+}  // namespace skiff

@@ -1,0 +1,78 @@
+#include "cluster/option_checks.h"
+
+#include <unistd.h>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "cluster/extensions.h"
+#include "controllers/controllers.h"
+
+namespace skiff::cluster {
+namespace {
+
+absl::Status CheckMembers(const ClusterOptions& options) {
+  if (options.members < 1 || options.members > 7) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("option members: ", options.members, " is not from 1 to 7"));
+  }
+  if (options.members == 1) return absl::OkStatus();
+  if (!options.data_dir.empty() || options.member) {
+    return absl::InvalidArgumentError(
+        "option members: several members in one process keep what they store in memory: leave out "
+        "the data directory, or run each member as a process of its own (skiff server)");
+  }
+  if (options.clock == ClockKind::kReal) return absl::OkStatus();
+  if (!options.listen.empty()) {
+    return absl::InvalidArgumentError(
+        "option listen: with several members a virtual clock stands still while an HTTP request "
+        "waits for their answer; take a real clock, one member, or the calls of the library");
+  }
+  if (options.runtime != RuntimeKind::kFake || !options.extensions.runtimes.empty()) {
+    return absl::InvalidArgumentError(
+        "option members: on a virtual clock several members need the runtime fake, without "
+        "runtimes of your own; take a real clock, or one member");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckOptions(const ClusterOptions& options) {
+  if (options.nodes < 0 || options.nodes > 1000) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("option nodes: ", options.nodes, " is not from 0 to 1000"));
+  }
+  const bool real =
+      options.runtime == RuntimeKind::kLinux || options.runtime == RuntimeKind::kProcess;
+  if (options.nodes > 0 && real && geteuid() != 0) {
+    return absl::PermissionDeniedError(
+        "running real pods needs root: run as root, choose the fake runtime, or take 0 nodes");
+  }
+  if (options.runtime == RuntimeKind::kCustom && options.extensions.runtimes.empty()) {
+    return absl::InvalidArgumentError(
+        "option runtime: it is to be a custom one, but extensions.runtimes is empty");
+  }
+  if (options.member && (options.data_dir.empty() || options.clock == ClockKind::kVirtual)) {
+    return absl::InvalidArgumentError("option member: it needs a data directory, and a real clock");
+  }
+  if (options.clock == ClockKind::kVirtual && real) {
+    return absl::InvalidArgumentError(
+        "option clock: a virtual clock needs simulated pods; take the runtime fake, or one of your "
+        "own");
+  }
+  SKIFF_RETURN_IF_ERROR(CheckMembers(options));
+  if (options.clock == ClockKind::kReal && (options.permute_order || options.seed.has_value())) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "option ", options.permute_order ? "permute_order" : "seed", ": it needs a virtual clock"));
+  }
+  for (const std::string& name : options.controllers_off) {
+    const std::set<std::string>& known = controllers::ControllerManager::Names();
+    if (known.contains(name)) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "option controllers_off: \"", name, "\" is not one of ", absl::StrJoin(known, ", ")));
+  }
+  return CheckRuntimes(options.extensions.runtimes);
+}
+
+}  // namespace skiff::cluster
