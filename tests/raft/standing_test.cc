@@ -1,4 +1,4 @@
-// Whether a member that joins may take part (docs/decisions/a-token-is-good-for-one-life.md).
+// Whether a member that joins may take part (docs/decisions/rejoining-after-data-loss.md).
 #include "core_fixture.h"
 
 namespace skiff::raft {

@@ -515,7 +515,7 @@ absl::Status Planner::AddPart(api::MessagePtr object) {
 
 // Two services that are planned at the same time, by one member or two, must not be stored with one
 // address or port: whoever claims it changes the same lease, and the second is planned anew
-// (docs/decisions/one-address-has-one-owner.md).
+// (docs/decisions/service-ip-allocation.md).
 void Planner::GuardClaims(const google::protobuf::Message& now,
                           const google::protobuf::Message* old) {
   if (now.GetDescriptor() != corev1::Service::descriptor()) return;
