@@ -70,7 +70,7 @@ Schema::Ptr CompileSchema(const Source& source) {
             [](const auto& a, const auto& b) { return a.first < b.first; });
   if (source.has_additional_properties()) {
     const auto& additional = source.additional_properties();
-    out->additional.emplace();
+    out->additional = Schema::Additional{};
     out->additional->allowed = additional.allows() || additional.has_schema();
     if (additional.has_schema()) out->additional->schema = CompileSchema(additional.schema());
   }
