@@ -1,14 +1,16 @@
 #!/bin/sh
-# Runs clang-tidy over every file of the product, and clang's thread-safety analysis with it.
-# Takes about half an hour on two cores; needs the packages clang and clang-tidy. Safe to repeat.
+# Runs clang-tidy, with clang's thread-safety analysis, on the new C and C++ files. Skiff must be
+# built in build/. tools/lint/run.py runs all linters.
 #
-#   sh tools/tidy.sh [REGEX]     only the files whose path matches
+#   sh tools/tidy.sh [REGEX]     only the files whose path matches, released ones too
 set -eu
 cd "$(dirname "$0")/.."
-command -v run-clang-tidy > /dev/null || { echo "tidy: apt-get install clang clang-tidy"; exit 1; }
-cmake --preset tidy > /dev/null
-ninja -C build-tidy src/api/proto/CMakeFiles/skiff_pch.dir/cmake_pch.hxx.pch
-run-clang-tidy -p build-tidy -quiet -j"$(nproc)" "${1:-/(src|capi|bench)/[^.]*\.(cc|c)$}" \
-  2> /dev/null | grep -vE '^(clang-tidy|\[|$)' > build-tidy/tidy.log || true
-cat build-tidy/tidy.log
-! grep -q 'error:' build-tidy/tidy.log
+if [ $# -gt 0 ]; then
+  files=$(find "$PWD/src" "$PWD/capi" "$PWD/bench" -name '*.cc' -o -name '*.c' | grep -E -- "$1") ||
+    { echo "tidy: no file matches $1" >&2; exit 2; }
+  IFS='
+'
+  # shellcheck disable=SC2086  # One argument for each line.
+  set -- $files
+fi
+exec /usr/bin/python3 -B tools/lint/run.py --only clang-tidy "$@"
