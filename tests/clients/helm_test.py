@@ -2,6 +2,7 @@
 resource, hooks and a test.
 
     python3 helm_test.py [DIR]
+    python3 helm_test.py DIR --fetch      only installs Helm
 
 HELM is the program, if it is not the one in the PATH. Without either, that of conda-forge is
 installed in DIR, once; where that is out of reach, the test is skipped.
@@ -42,6 +43,8 @@ def find_helm(directory):
 
 
 HELM, WHY_NOT = find_helm(sys.argv.pop(1) if len(sys.argv) > 1 else None)
+if sys.argv[1:] == ["--fetch"]:
+    sys.exit(WHY_NOT if HELM is None else 0)
 
 
 class Releases(unittest.TestCase):

@@ -3,6 +3,7 @@ client, custom resources, leader election.
 
     python3 python_client_test.py                    the client that is installed, as Debian has it
     python3 python_client_test.py --newest DIR       the newest one of PyPI, installed in DIR once
+    python3 python_client_test.py --newest DIR --fetch      only installs it
     python3 python_client_test.py [--newest DIR] Streams.test_ports      this test
 """
 
@@ -36,6 +37,8 @@ def run_with_newest(directory, arguments):
                       f"{' '.join(command)}: {(said.stdout + said.stderr).strip()[-300:]}")
                 sys.exit(SKIPPED)
         done.touch()
+    if arguments == ["--fetch"]:
+        sys.exit(0)
     os.execv(python, [python, "-B", __file__, *arguments])
 
 
