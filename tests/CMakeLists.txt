@@ -16,6 +16,10 @@ foreach(room IN LISTS rooms)
   include(${room}/rooms.cmake OPTIONAL)
   add_executable(${room}_test ${sources})
   target_compile_options(${room}_test PRIVATE ${SKIFF_WARNINGS})
+  # Test code compiles faster at -O1. -O0 could not use the precompiled header, and its copies of
+  # inline functions would replace the optimized ones of the code under test.
+  target_compile_options(${room}_test PRIVATE
+    "$<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-O1;-Wno-maybe-uninitialized>")
   target_compile_definitions(${room}_test PRIVATE SKIFF_SOURCE_DIR="${CMAKE_SOURCE_DIR}"
     SKIFF_BINARY_DIR="${CMAKE_BINARY_DIR}")
   target_include_directories(${room}_test PRIVATE ${CMAKE_SOURCE_DIR})
