@@ -1,2 +1,2 @@
 skiff_room(http NO_PCH DEPS skiff_base PkgConfig::libuv PkgConfig::libnghttp2 PkgConfig::libisal
-           ZLIB::ZLIB wslay::wslay)
+           PkgConfig::libcurl ZLIB::ZLIB wslay::wslay)
