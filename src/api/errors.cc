@@ -57,7 +57,7 @@ absl::StatusCode CodeOf(const metav1::Status& status) {
 
 absl::Status Pack(const metav1::Status& status) {
   absl::Status result(CodeOf(status), status.message());
-  result.SetPayload(kPayloadUrl, absl::Cord(status.SerializeAsString()));
+  result.SetPayload(kPayloadUrl, absl::Cord(absl::string_view(status.SerializeAsString())));
   return result;
 }
 
