@@ -28,16 +28,23 @@ std::string GarbageKey(const api::Object& object) {
   return absl::StrCat(object.resource().qualified(), "|", client::Informer::KeyOf(object));
 }
 
+const std::set<std::string>* WithTableNames(std::set<std::string> names) {
+  for (const ControllerRow& row : ControllerTable()) names.insert(row.name);
+  return new std::set<std::string>(std::move(names));
+}
+
 }  // namespace
 
 ControllerManager::ControllerManager(client::Client* client, Executor* executor, Logger logger,
                                      Metrics* metrics, const std::set<std::string>& off,
-                                     std::string authority_pem, SignForClient sign, MayHave may)
+                                     std::string authority_pem, SignForClient sign, MayHave may,
+                                     ControllerSettings settings)
     : client_(client),
       executor_(executor),
       logger_(std::move(logger)),
       metrics_(metrics),
       authority_pem_(std::move(authority_pem)),
+      settings_(std::move(settings)),
       informers_(client, executor) {
   if (!off.contains("customresourcedefinition-controller")) AddDefinitions();
   if (!off.contains("apiservice-controller")) AddApiServices();
@@ -72,6 +79,9 @@ ControllerManager::ControllerManager(client::Client* client, Executor* executor,
   if (!off.contains("persistentvolumeclaim-protection-controller")) AddClaimProtection();
   if (!off.contains("persistentvolume-protection-controller")) AddVolumeProtection();
   if (!off.contains("volumeattributesclass-protection-controller")) AddClassProtection();
+  for (const ControllerRow& row : ControllerTable()) {
+    if (!off.contains(row.name)) AddFromTable(row);
+  }
   // After every controller has taken note: keys that waited for the view may go
   // on.
   informers_.OnEach([this](client::Informer& informer) {
@@ -87,37 +97,36 @@ ControllerManager::ControllerManager(client::Client* client, Executor* executor,
 ControllerManager::~ControllerManager() = default;
 
 const std::set<std::string>& ControllerManager::Names() {
-  static const auto* const names =
-      new std::set<std::string>({"apiservice-controller",
-                                 "certificate-controller",
-                                 "clusterrole-aggregation-controller",
-                                 "cronjob-controller",
-                                 "customresourcedefinition-controller",
-                                 "daemonset-controller",
-                                 "deployment-controller",
-                                 "disruption-controller",
-                                 "endpoints-controller",
-                                 "endpointslice-controller",
-                                 "endpointslice-mirroring-controller",
-                                 "event-ttl",
-                                 "garbage-collector",
-                                 "job-controller",
-                                 "namespace-controller",
-                                 "node-controller",
-                                 "persistentvolume-protection-controller",
-                                 "persistentvolumeclaim-protection-controller",
-                                 "pod-garbage-collector",
-                                 "replicaset-controller",
-                                 "replication-controller",
-                                 "resourcequota-controller",
-                                 "root-ca-certificate-publisher-controller",
-                                 "service-cidr-controller",
-                                 "service-ip-address-controller",
-                                 "serviceaccount-controller",
-                                 "serviceaccount-token-controller",
-                                 "statefulset-controller",
-                                 "system-objects-controller",
-                                 "volumeattributesclass-protection-controller"});
+  static const auto* const names = WithTableNames({"apiservice-controller",
+                                                   "certificate-controller",
+                                                   "clusterrole-aggregation-controller",
+                                                   "cronjob-controller",
+                                                   "customresourcedefinition-controller",
+                                                   "daemonset-controller",
+                                                   "deployment-controller",
+                                                   "disruption-controller",
+                                                   "endpoints-controller",
+                                                   "endpointslice-controller",
+                                                   "endpointslice-mirroring-controller",
+                                                   "event-ttl",
+                                                   "garbage-collector",
+                                                   "job-controller",
+                                                   "namespace-controller",
+                                                   "node-controller",
+                                                   "persistentvolume-protection-controller",
+                                                   "persistentvolumeclaim-protection-controller",
+                                                   "pod-garbage-collector",
+                                                   "replicaset-controller",
+                                                   "replication-controller",
+                                                   "resourcequota-controller",
+                                                   "root-ca-certificate-publisher-controller",
+                                                   "service-cidr-controller",
+                                                   "service-ip-address-controller",
+                                                   "serviceaccount-controller",
+                                                   "serviceaccount-token-controller",
+                                                   "statefulset-controller",
+                                                   "system-objects-controller",
+                                                   "volumeattributesclass-protection-controller"});
   return *names;
 }
 
@@ -160,12 +169,15 @@ Runner* ControllerManager::Add(const std::string& name, Runner::Reconcile reconc
   return runners_.back().get();
 }
 
+void ControllerManager::AddFromTable(const ControllerRow& row) {
+  Runner* runner = Add(row.name, [this, index = from_table_.size()](const std::string& key) {
+    return from_table_[index]->Reconcile(key);
+  });
+  from_table_.push_back(row.make({&informers_, runner, client_, executor_, logger_, &settings_}));
+}
+
 void ControllerManager::OnOwn(const api::ResourceInfo& resource, Runner* runner) {
-  informers_.Of(resource).AddHandler(
-      [runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
-        const api::ObjectPtr& any = now != nullptr ? now : before;
-        if (any != nullptr) runner->Enqueue(client::Informer::KeyOf(*any));
-      });
+  EnqueueOnChange(informers_.Of(resource), runner);
 }
 
 void ControllerManager::OnDependents(const api::ResourceInfo& of, const api::ResourceInfo& owner,

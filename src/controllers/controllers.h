@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "controllers/certificate_signer.h"
+#include "controllers/controller.h"
 #include "controllers/daemon_pods.h"
 #include "controllers/disruption.h"
 #include "controllers/job.h"
@@ -33,7 +34,8 @@ class ControllerManager {
   // certificate_signer.h.
   ControllerManager(client::Client* client, Executor* executor, Logger logger, Metrics* metrics,
                     const std::set<std::string>& off = {}, std::string authority_pem = "",
-                    SignForClient sign = nullptr, MayHave may = nullptr);
+                    SignForClient sign = nullptr, MayHave may = nullptr,
+                    ControllerSettings settings = {});
   ~ControllerManager();
   static const std::set<std::string>& Names();
 
@@ -64,6 +66,7 @@ class ControllerManager {
 
  private:
   Runner* Add(const std::string& name, Runner::Reconcile reconcile);
+  void AddFromTable(const ControllerRow& row);
   void AddDefinitions();
   void AddApiServices();
   void AddRefusals();
@@ -120,8 +123,10 @@ class ControllerManager {
   const Logger logger_;
   Metrics* const metrics_;
   const std::string authority_pem_;
+  const ControllerSettings settings_;
   InformerSet informers_;
   std::vector<std::unique_ptr<Runner>> runners_;
+  std::vector<std::unique_ptr<Reconciler>> from_table_;
   // By the uid of who keeps replicas: pods of theirs that nodes have refused.
   std::map<std::string, PodFailures> refusals_;
   // The job controller's, by the job's uid: failures of pods that were being deleted.

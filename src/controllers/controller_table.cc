@@ -1,0 +1,21 @@
+// The registration table of controllers. See controller.h.
+#include <vector>
+
+#include "controllers/controller.h"
+
+namespace skiff::controllers {
+
+absl::Span<const ControllerRow> ControllerTable() {
+  // A row is {"greeter-controller", MakeGreeter}. Keep the rows sorted by name.
+  static const auto* const kRows = new std::vector<ControllerRow>{};
+  return *kRows;
+}
+
+void EnqueueOnChange(client::Informer& informer, Runner* runner) {
+  informer.AddHandler([runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+    const api::ObjectPtr& object = now != nullptr ? now : before;
+    if (object != nullptr) runner->Enqueue(client::Informer::KeyOf(*object));
+  });
+}
+
+}  // namespace skiff::controllers
