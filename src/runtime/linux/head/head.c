@@ -115,7 +115,7 @@ static void reap(void) {
 
 static struct container* free_place(void) {
   for (int i = 0; i < kMaxContainers; ++i) {
-    if (containers[i] == NULL) containers[i] = malloc(sizeof(struct container));
+    if (containers[i] == NULL) containers[i] = calloc(1, sizeof(struct container));
     if (containers[i] == NULL) return NULL;
     if (containers[i]->pid == 0 || containers[i]->pid == -1) return containers[i];
   }
