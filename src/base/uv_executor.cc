@@ -43,7 +43,7 @@ void UvExecutor::Run() {
 void UvExecutor::Stop() {
   if (!thread_.joinable()) return;
   SKIFF_CHECK(!InLoop());
-  Post([this] {
+  Task close_handles = [this] {
     stopping_ = true;
     // Users close their own handles before they stop the loop; what they left is closed here so
     // that no descriptor outlives it.
@@ -53,10 +53,13 @@ void UvExecutor::Stop() {
           if (!uv_is_closing(handle)) uv_close(handle, nullptr);
         },
         nullptr);
-  });
+  };
   {
+    // One critical section: otherwise another thread could signal wake_ after it is closed.
     MutexLock lock(&mutex_);
     stopped_ = true;
+    tasks_.push_back(std::move(close_handles));
+    if (!std::exchange(awake_, true)) uv_async_send(&wake_);
   }
   thread_.join();
   in_turn_.clear();

@@ -299,9 +299,22 @@ absl::Status Members::Remove(const std::string& name) {
 
 absl::Status Members::Lead(const std::string& name) {
   SKIFF_ASSIGN_OR_RETURN(const raft::MemberId member, Find(name));
-  return AskStatus([&](store::Store* store, absl::AnyInvocable<void(absl::Status) &&> done) {
-    store->TransferLeadership(member, std::move(done));
-  });
+  SKIFF_RETURN_IF_ERROR(
+      AskStatus([&](store::Store* store, absl::AnyInvocable<void(absl::Status) &&> done) {
+        store->TransferLeadership(member, std::move(done));
+      }));
+  if (group_ == nullptr) return absl::OkStatus();
+  // The new leader starts its controllers a few round trips after the election, and a virtual
+  // clock moves only during a call. Each barrier lets one round trip pass.
+  constexpr int kMostRoundTrips = 100;
+  for (int i = 0; i < kMostRoundTrips; ++i) {
+    bool leads = false;
+    time_->Run([&] { leads = group_->leader() >= 0 && group_->id(group_->leader()) == member; });
+    if (leads) return absl::OkStatus();
+    SKIFF_RETURN_IF_ERROR(FreshStatus().status());
+  }
+  return absl::UnavailableError(absl::StrCat(
+      "member \"", name, "\" won the election but has not started its controllers: try again"));
 }
 
 absl::StatusOr<SnapshotInfo> Members::SaveSnapshot(const std::string& path) {

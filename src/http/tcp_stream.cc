@@ -1,5 +1,6 @@
 #include "http/tcp_stream.h"
 
+#include <netdb.h>
 #include <uv.h>
 
 #include <utility>
@@ -14,6 +15,43 @@ namespace {
 constexpr absl::Duration kDialPatience = absl::Seconds(10);
 constexpr size_t kMostUnsent = 256 << 10;  // Then the user is to wait.
 
+using AddressList = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
+
+// Returns null and sets `error` if there is no address. Blocks, unless `flags` has AI_NUMERICHOST.
+AddressList ResolveAddress(const std::string& host, const std::string& port, int flags,
+                           int* error) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = flags;
+  addrinfo* all = nullptr;
+  *error = getaddrinfo(host.c_str(), port.c_str(), &hints, &all);
+  return {all, freeaddrinfo};
+}
+
+// Resolves a host and calls `done` on the loop. uv_getaddrinfo is not used, because libuv's thread
+// pool lives until the process exits. An address needs no thread; a name gets one for the lookup.
+void ResolveLater(UvExecutor* loop, const std::string& host, const std::string& port,
+                  absl::AnyInvocable<void(int, AddressList)> done) {
+  int error = 0;
+  if (AddressList all = ResolveAddress(host, port, AI_NUMERICHOST, &error)) {
+    return loop->Post(
+        [done = std::move(done), all = std::move(all)]() mutable { done(0, std::move(all)); });
+  }
+  // A timer owns the thread, so that a loop that stops first joins it.
+  auto pool = std::make_unique<ThreadPool>(1);
+  ThreadPool* const thread = pool.get();
+  const Executor::TimerId owner = loop->PostAfter(absl::Hours(1), [pool = std::move(pool)] {});
+  if (owner == 0) return;
+  thread->Run([loop, host, port, owner, done = std::move(done)]() mutable {
+    int failure = 0;
+    AddressList all = ResolveAddress(host, port, 0, &failure);
+    loop->Post([loop, owner, failure, done = std::move(done), all = std::move(all)]() mutable {
+      loop->Cancel(owner);
+      done(failure, std::move(all));
+    });
+  });
+}
+
 // What libuv knows of a stream: it may use this for a while after the stream has gone.
 class TcpLink final : public std::enable_shared_from_this<TcpLink> {
  public:
@@ -21,7 +59,6 @@ class TcpLink final : public std::enable_shared_from_this<TcpLink> {
       : loop_(loop), address_(std::move(address)), sink_(std::move(sink)) {
     SKIFF_CHECK(uv_tcp_init(loop_->uv_loop(), &tcp_) == 0);
     tcp_.data = this;
-    look_up_.data = this;
     connect_.data = this;
   }
 
@@ -33,14 +70,10 @@ class TcpLink final : public std::enable_shared_from_this<TcpLink> {
     const std::string port(host.substr(colon + 1));
     host = host.substr(0, colon);
     if (absl::ConsumePrefix(&host, "[")) absl::ConsumeSuffix(&host, "]");
-    addrinfo hints{};
-    hints.ai_socktype = SOCK_STREAM;
-    const auto found = [](uv_getaddrinfo_t* request, int status, addrinfo* all) {
-      static_cast<TcpLink*>(request->data)->Found(status, all);
-    };
-    const int error = uv_getaddrinfo(loop_->uv_loop(), &look_up_, found, std::string(host).c_str(),
-                                     port.c_str(), &hints);
-    if (error != 0) loop_->Post([this, error] { Found(error, nullptr); });
+    ResolveLater(loop_, std::string(host), port,
+                 [weak = weak_from_this()](int error, AddressList all) {
+                   if (const auto self = weak.lock()) self->Found(error, all.get());
+                 });
   }
 
   bool Write(std::string data) {
@@ -76,12 +109,8 @@ class TcpLink final : public std::enable_shared_from_this<TcpLink> {
   void Close() {
     if (std::exchange(closing_, true)) return;
     loop_->Cancel(patience_);
-    if (!looked_up_) uv_cancel(reinterpret_cast<uv_req_t*>(&look_up_));
-    uv_close(reinterpret_cast<uv_handle_t*>(&tcp_), [](uv_handle_t* handle) {
-      auto* const self = static_cast<TcpLink*>(handle->data);
-      self->closed_ = true;
-      self->LetGo();
-    });
+    uv_close(reinterpret_cast<uv_handle_t*>(&tcp_),
+             [](uv_handle_t* handle) { static_cast<TcpLink*>(handle->data)->self_ = nullptr; });
   }
 
  private:
@@ -94,15 +123,9 @@ class TcpLink final : public std::enable_shared_from_this<TcpLink> {
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&tcp_); }
   size_t unsent() { return uv_stream_get_write_queue_size(stream()); }
 
-  void LetGo() {
-    if (closed_ && looked_up_) self_ = nullptr;
-  }
-
-  void Found(int status, addrinfo* all) {
-    const std::unique_ptr<addrinfo, decltype(&uv_freeaddrinfo)> owned(all, uv_freeaddrinfo);
-    looked_up_ = true;
-    if (closing_) return LetGo();
-    if (status != 0) return Fail(absl::StrCat("lookup: ", uv_strerror(status)));
+  void Found(int status, const addrinfo* all) {
+    if (closing_) return;
+    if (status != 0) return Fail(absl::StrCat("lookup: ", gai_strerror(status)));
     const addrinfo* at = all;
     while (at->ai_next != nullptr && at->ai_family != AF_INET) at = at->ai_next;
     const auto connected = [](uv_connect_t* request, int result) {
@@ -164,19 +187,16 @@ class TcpLink final : public std::enable_shared_from_this<TcpLink> {
   const std::string address_;
   const ProcessSink sink_;
   uv_tcp_t tcp_;
-  uv_getaddrinfo_t look_up_{};
   uv_connect_t connect_;
   uv_shutdown_t shutdown_;
   std::shared_ptr<TcpLink> self_;  // Until libuv has let go of all of them.
   Executor::TimerId patience_ = 0;
   std::string early_;  // Until it is connected.
-  bool looked_up_ = false;
   bool connected_ = false;
   bool waited_for_ = false;  // By the user, for on_drained.
   bool input_ended_ = false;
   bool output_ended_ = false;
   bool closing_ = false;
-  bool closed_ = false;
 };
 
 class TcpStream final : public ProcessStream {

@@ -201,6 +201,23 @@ TEST_CASE("AnHourOfVirtualTimeTakesNoTime") {
   CHECK(sim.clock().Now() == absl::FromUnixSeconds(1'700'000'000) + absl::Hours(1));
 }
 
+// A timer that becomes the earliest signals the loop's handle, which Stop closes. ThreadSanitizer
+// reports the race if the two overlap.
+TEST_CASE("PostAfterMayRunWhileTheLoopStops") {
+  for (int round = 0; round < 100; ++round) {
+    UvExecutor loop("stopping");
+    const auto held = std::make_shared<int>();
+    {
+      ThreadPool other(1);
+      other.Run([&] {
+        while (const auto timer = loop.PostAfter(absl::Hours(1), [held] {})) loop.Cancel(timer);
+      });
+      loop.Stop();
+    }
+    CHECK(held.use_count() == 1);
+  }
+}
+
 TEST_CASE("ADestroyedLoopRunsNothing") {
   Simulation sim(1);
   bool ran = false;

@@ -17,4 +17,7 @@ if(NOT SKIFF_SANITIZE)
   add_test(NAME capi/exports_test COMMAND /usr/bin/python3 -B
     ${CMAKE_CURRENT_LIST_DIR}/exports_test.py $<TARGET_FILE:libskiff>)
   set_tests_properties(capi/exports_test PROPERTIES TIMEOUT 60)
+  add_test(NAME capi/declarations_test COMMAND /usr/bin/python3 -B
+    ${CMAKE_CURRENT_LIST_DIR}/declarations_test.py $<TARGET_FILE:libskiff> ${CMAKE_CXX_COMPILER})
+  set_tests_properties(capi/declarations_test PROPERTIES TIMEOUT 120)
 endif()

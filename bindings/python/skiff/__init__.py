@@ -6,7 +6,7 @@
         result = cluster.run_job(manifest)
         print(result.succeeded, cluster.logs(result.containers[0].pod))
 """
-from . import errors
+from . import errors as errors
 from ._library import lib as _lib
 from .cluster import Cluster, ContainerResult, JobResult, check_host
 from .errors import *  # noqa: F401,F403: one class a code.
@@ -21,4 +21,8 @@ __version__ = _lib.skiff_version().decode()
 __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerResult", "Controller",
            "ControllerClient", "Denied", "Event", "JobResult", "LogStream", "Member", "MemberInfo",
            "Review", "Runtime", "SavedCluster", "UserObjects", "Watch", "admission",
-           "check_host", "controller", "restore_snapshot", "save_offline", *errors.__all__]
+           "check_host", "controller", "restore_snapshot", "save_offline",
+           # Type checkers read only literal names here.
+           "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
+           "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",
+           "DataLossError", "UnsupportedError", "InternalError"]

@@ -1,6 +1,6 @@
 import builtins
 import ctypes
-from typing import Any, Dict, List, Optional, Type
+from typing import Any, Dict, Optional, Type
 
 class SkiffError(Exception):
     code: int
@@ -22,7 +22,9 @@ class DataLossError(SkiffError): ...
 class UnsupportedError(SkiffError): ...
 class InternalError(SkiffError): ...
 
-__all__: List[str]
+__all__ = ["SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
+           "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",
+           "DataLossError", "UnsupportedError", "InternalError"]
 BY_CODE: Dict[int, Type[SkiffError]]
 
 def of(code: int, error: ctypes.c_void_p) -> SkiffError: ...

@@ -1,0 +1,42 @@
+"""The public API keeps the promises of its headers: exported types and leadership."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import skiff
+
+
+class TypeCheckerTest(unittest.TestCase):
+    def test_every_exception_is_exported(self):
+        self.assertEqual({name for name in skiff.__all__ if name.endswith("Error")},
+                         set(skiff.errors.__all__))
+
+    @unittest.skipUnless(shutil.which("mypy"), "needs mypy")
+    def test_mypy_sees_every_exported_name(self):
+        program = "import skiff\n" + "".join(f"print(skiff.{name})\n" for name in skiff.__all__)
+        environment = {name: value for name, value in os.environ.items()
+                       if name not in ("PYTHONPATH", "LD_PRELOAD")}
+        environment["MYPYPATH"] = str(pathlib.Path(skiff.__file__).parents[1])
+        with tempfile.TemporaryDirectory() as directory:
+            said = subprocess.run(["mypy", "--strict", "--follow-imports=silent", "-c", program],
+                                  cwd=directory, env=environment, capture_output=True, text=True,
+                                  check=False)
+        self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
+
+
+class LeadMemberTest(unittest.TestCase):
+    def test_the_member_leads_when_the_call_returns(self):
+        for clock, seed in (("virtual", 1), ("virtual", 2), ("real", None)):
+            with skiff.Cluster(runtime="fake", clock=clock, seed=seed, members=3) as cluster:
+                for member in (1, 2, 2, 0):
+                    cluster.lead_member(f"member-{member}")
+                    expected = [i == member for i in range(3)]
+                    self.assertEqual([m["leads"] for m in cluster.inspect()["members"]], expected)
+                    self.assertEqual([m.leader for m in cluster.members()], expected)
+
+
+if __name__ == "__main__":
+    unittest.main()
