@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -18,6 +17,7 @@
 #include "node/grpc_health.h"
 #include "node/http_get.h"
 #include "node/pod_env.h"
+#include "runtime/signals.h"
 
 namespace skiff::node {
 namespace {
@@ -110,11 +110,27 @@ std::vector<std::string> CommandOf(const corev1::ExecAction& action,
   return out;
 }
 
+// Returns the result of a handler of a simulated container, or nothing if the handler must run:
+// the container is real, the handler is a command, or its `host` names a server outside the pod.
+std::optional<absl::Status> SimulatedResult(const HandlerTarget& target, bool is_request,
+                                            const std::string& host) {
+  auto result =
+      target.runtime->SimulateHandler(target.pod_uid, target.container.name(), target.handler);
+  if (!result || !result->ok()) return result;
+  return is_request && (host.empty() || target.host_network) ? result : std::nullopt;
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> RunProbe(const corev1::Probe& probe, const HandlerTarget& target) {
   const absl::Duration timeout = absl::Seconds(std::max(probe.timeout_seconds(), 1));
   const corev1::ProbeHandler& handler = probe.handler();
+  const std::string& host =
+      handler.has_http_get() ? handler.http_get().host() : handler.tcp_socket().host();
+  if (const auto simulated = SimulatedResult(target, !handler.has_exec(), host)) {
+    SKIFF_RETURN_IF_ERROR(*simulated);
+    return "";
+  }
   if (handler.has_http_get()) return ProbeHttp(handler.http_get(), target, timeout);
   SKIFF_RETURN_IF_ERROR(handler.has_tcp_socket() ? ProbePort(handler.tcp_socket(), target, timeout)
                         : handler.has_grpc()
@@ -125,6 +141,9 @@ absl::StatusOr<std::string> RunProbe(const corev1::Probe& probe, const HandlerTa
 
 absl::Status RunHook(const corev1::LifecycleHandler& hook, const HandlerTarget& target,
                      absl::Duration timeout) {
+  if (auto simulated = SimulatedResult(target, hook.has_http_get(), hook.http_get().host())) {
+    return *std::move(simulated);
+  }
   if (hook.has_exec()) {
     return ExecIn({hook.exec().command().begin(), hook.exec().command().end()}, target, timeout);
   }
@@ -143,21 +162,11 @@ absl::Duration SleepOf(const corev1::LifecycleHandler& hook) {
   return hook.has_sleep() ? absl::Seconds(hook.sleep().seconds()) : absl::ZeroDuration();
 }
 
-int StopSignalOf(const corev1::Container& container) {
-  absl::string_view name = container.lifecycle().stop_signal();
-  if (!absl::ConsumePrefix(&name, "SIG")) return SIGTERM;
-  int offset = 0;
-  if (absl::StartsWith(name, "RTM")) {
-    const bool from_end = absl::ConsumePrefix(&name, "RTMAX");
-    if (!from_end) absl::ConsumePrefix(&name, "RTMIN");
-    absl::SimpleAtoi(name, &offset);  // "+3", "-4", or nothing.
-    return (from_end ? SIGRTMAX : SIGRTMIN) + offset;
-  }
-  for (int signal = 1; signal < SIGRTMIN; ++signal) {
-    const char* known = sigabbrev_np(signal);
-    if (known != nullptr && name == known) return signal;
-  }
-  return SIGTERM;
+absl::Status SendStopSignal(runtime::Runtime* runtime, const std::string& pod_uid,
+                            const std::string& container, const std::string& stop_signal) {
+  std::optional<int> number = runtime::ParseSignal(stop_signal);
+  if (!number) number = runtime->ImageStopSignal(pod_uid, container);
+  return runtime->SignalContainer(pod_uid, container, number.value_or(SIGTERM));
 }
 
 }  // namespace skiff::node

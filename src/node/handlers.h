@@ -22,6 +22,8 @@ struct HandlerTarget {
   std::string pod_uid;
   runtime::Runtime* runtime = nullptr;
   const Clock* clock = nullptr;
+  bool host_network = false;
+  std::string handler;  // Which probe or hook this is, as Runtime::SimulateHandler names them.
 };
 
 // Asks once. OK: success, with what is to be said of it all the same, if anything. The message of a
@@ -36,7 +38,9 @@ absl::Status RunHook(const corev1::LifecycleHandler& hook, const HandlerTarget& 
 // How long a hook sleeps; zero if it is none that sleeps.
 absl::Duration SleepOf(const corev1::LifecycleHandler& hook);
 
-// The signal that asks the container to end: lifecycle.stopSignal, or SIGTERM.
-int StopSignalOf(const corev1::Container& container);
+// Sends the container its stop signal: lifecycle.stopSignal if `stop_signal` names one, else the
+// image's StopSignal, else SIGTERM.
+absl::Status SendStopSignal(runtime::Runtime* runtime, const std::string& pod_uid,
+                            const std::string& container, const std::string& stop_signal = "");
 
 }  // namespace skiff::node

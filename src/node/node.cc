@@ -687,7 +687,7 @@ absl::Status Node::RemoveAllPods() {
   for (const auto& [runtime, state] : all) {
     for (const auto& container : state.containers) {
       if (container.phase != runtime::ContainerPhase::kRunning) continue;
-      any = runtime->SignalContainer(state.uid, container.name, SIGTERM).ok() || any;
+      any = SendStopSignal(runtime, state.uid, container.name).ok() || any;
     }
   }
   // Those that end by themselves need not be waited for longer than they take.

@@ -94,11 +94,11 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
         ignore);
   }
   stop.term_sent = loop_->clock().Now();
-  const int signal = container == nullptr ? SIGTERM : StopSignalOf(*container);
+  const std::string stop_signal = container == nullptr ? "" : container->lifecycle().stop_signal();
   RunAction(
       uid,
-      [runtime, uid, signal, name = plan.container] {
-        return runtime->SignalContainer(uid, name, signal);
+      [runtime, uid, stop_signal, name = plan.container] {
+        return SendStopSignal(runtime, uid, name, stop_signal);
       },
       ignore);
 }
@@ -107,7 +107,8 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
 HandlerTarget Node::TargetOf(const std::string& uid, const Pod& pod,
                              const corev1::Container& container) const {
   const bool simulated = pod.runtime->name() == "fake";
-  return {container, simulated ? "" : pod.ip, uid, pod.runtime, &loop_->clock()};
+  const bool host_network = pod.object->As<corev1::Pod>().spec().host_network();
+  return {container, simulated ? "" : pod.ip, uid, pod.runtime, &loop_->clock(), host_network, ""};
 }
 
 // Runs beside the pod's other actions.
@@ -124,7 +125,8 @@ void Node::RunHookOf(const std::string& uid, const corev1::Container& container,
     loop_->PostAfter(std::min(SleepOf(hook), timeout), [done] { done(absl::OkStatus()); });
     return;
   }
-  const HandlerTarget target = TargetOf(uid, *pod, container);
+  HandlerTarget target = TargetOf(uid, *pod, container);
+  target.handler = &hook == &container.lifecycle().pre_stop() ? "preStop" : "postStart";
   hooks_pool_.Run([hook, target, timeout, done, loop = loop_] {
     absl::Status status = RunHook(hook, target, timeout);
     loop->Post([done, status = std::move(status)] { done(status); });

@@ -24,6 +24,12 @@ const char* NameOf(ProbeKind kind) {
 
 void Node::UpdateProbers(const std::string& uid, Pod& pod) {
   const auto& typed = pod.object->As<corev1::Pod>();
+  std::map<std::string, std::string> failures;
+  for (const auto& entry : typed.metadata().annotations()) {
+    if (!absl::StartsWith(entry.first, runtime::kFailAnnotation)) continue;
+    failures.emplace(entry.first, entry.second);
+  }
+  pod.runtime->SetHandlerFailures(uid, failures);
   for (const corev1::Container& container : typed.spec().init_containers()) {
     if (IsSidecar(container, true)) Probe(uid, pod, container);
   }
@@ -74,7 +80,8 @@ void Node::StartProber(const std::string& uid, Pod& pod, const std::string& key,
                        const corev1::Probe& probe, const corev1::Container& container) {
   auto& slot = pod.probers[key];
   if (slot != nullptr) return;
-  const HandlerTarget target = TargetOf(uid, pod, container);
+  HandlerTarget target = TargetOf(uid, pod, container);
+  target.handler = NameOf(kind);
   const std::string name = container.name();
   const runtime::ContainerState* state = FindContainer(pod.state, name);
   const int64_t grace =

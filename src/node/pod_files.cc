@@ -195,7 +195,9 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
     const bool taken =
         std::any_of(container.volume_mounts().begin(), container.volume_mounts().end(),
                     [&](const corev1::VolumeMount& mount) {
-                      return mount.mount_path() == file.target || mount.mount_path() == "/etc";
+                      // No mount point can be created in a read-only /etc.
+                      return mount.mount_path() == file.target ||
+                             (mount.mount_path() == "/etc" && mount.read_only());
                     });
     if (taken) continue;
     runtime::Mount mount;

@@ -1,12 +1,19 @@
 #include "node/pod_spec.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <limits>
 #include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/pod_resources.h"
 #include "base/status.h"
+#include "base/unique_fd.h"
 #include "node/pod_env.h"
 #include "node/pod_files.h"
 #include "node/volumes.h"
@@ -85,6 +92,77 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
   return absl::OkStatus();
 }
 
+// Creates the mount point of `child` in the directory of `parent`, if it lies below that mount.
+absl::Status MakeNestedMountPoint(const runtime::Mount& parent, const runtime::Mount& child) {
+  const auto clean = [](const std::string& path) {
+    return (std::filesystem::path("/") / path).lexically_normal();
+  };
+  const std::filesystem::path below = clean(child.target).lexically_relative(clean(parent.target));
+  std::vector<std::string> parts;
+  for (const std::filesystem::path& part : below) {
+    if (part == "..") return absl::OkStatus();
+    if (!part.empty() && part != ".") parts.push_back(part);
+  }
+  std::error_code error;
+  const bool is_directory = std::filesystem::is_directory(child.source, error);
+  std::string path = parent.source;
+  for (const std::string& part : parts) {
+    absl::StrAppend(&path, "/", part);
+    if (std::filesystem::exists(path, error)) continue;
+    const bool made =
+        is_directory || &part != &parts.back()
+            ? mkdir(path.c_str(), 0755) == 0 && chmod(path.c_str(), 0755) == 0
+            : UniqueFd(open(path.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0644)).valid();
+    if (!made) return ErrnoStatus(errno, absl::StrCat("create the mount point ", child.target));
+  }
+  return absl::OkStatus();
+}
+
+// The runtime cannot create a mount point in a read-only volume, so the kubelet does it for the
+// volumes whose content it owns. `mounts` begins with the container's volumeMounts.
+absl::Status MakeNestedMountPoints(const corev1::Pod& pod, const corev1::Container& container,
+                                   const std::vector<runtime::Mount>& mounts) {
+  for (const corev1::Volume& volume : pod.spec().volumes()) {
+    if (!IsReadOnly(volume)) continue;
+    for (int i = 0; i < container.volume_mounts_size(); ++i) {
+      const corev1::VolumeMount& mount = container.volume_mounts(i);
+      const bool whole = mount.sub_path().empty() && mount.sub_path_expr().empty();
+      if (mount.name() != volume.name() || !whole) continue;
+      for (const runtime::Mount& child : mounts) {
+        SKIFF_RETURN_IF_ERROR(MakeNestedMountPoint(mounts[static_cast<size_t>(i)], child));
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
+// As the kubelet's: the more of the node's memory a Burstable container requests, the later the
+// OOM killer picks it.
+int OomScoreOf(const corev1::Container& container, const corev1::Pod& pod, int64_t node_bytes) {
+  constexpr int kGuaranteed = -997;
+  const std::string& qos = pod.status().qos_class();
+  if (qos == "Guaranteed" || pod.spec().priority_class_name() == "system-node-critical") {
+    return kGuaranteed;
+  }
+  if (qos == "BestEffort") return 1000;
+  const auto request = [](const corev1::Container& of) {
+    return AmountOf(of.resources().requests(), "memory", false);
+  };
+  int64_t bytes = request(container);
+  // A sidecar is not killed before the containers that it serves.
+  for (const corev1::Container& init : pod.spec().init_containers()) {
+    if (init.name() != container.name() || init.restart_policy() != "Always") continue;
+    int64_t least = std::numeric_limits<int64_t>::max();
+    for (const corev1::Container& main : pod.spec().containers()) {
+      least = std::min(least, request(main));
+    }
+    bytes = std::max(bytes, least);
+  }
+  const double share =
+      static_cast<double>(bytes) / static_cast<double>(std::max<int64_t>(node_bytes, 1));
+  return std::clamp(1000 - static_cast<int>(std::min(share, 1.0) * 1000), 1000 + kGuaranteed, 999);
+}
+
 runtime::Resources BoundsOf(const corev1::ResourceRequirements& resources) {
   runtime::Resources out;
   const int64_t cpu = AmountOf(resources.requests(), "cpu", true);
@@ -105,10 +183,6 @@ void CheckContainer(const corev1::Container& container, const std::string& path,
     if (mount.mount_propagation() == "Bidirectional") {
       out->push_back(Unsupported(path + ".volumeMounts.mountPropagation: Bidirectional",
                                  "mounts of the container stay its own"));
-    }
-    if (mount.recursive_read_only() == "Enabled") {
-      out->push_back(Unsupported(path + ".volumeMounts.recursiveReadOnly: Enabled",
-                                 "mounts below the volume stay writable"));
     }
   }
   if (!container.volume_devices().empty()) {
@@ -173,8 +247,10 @@ std::vector<std::string> UnsupportedFields(const corev1::Pod& pod) {
 
 runtime::Resources ResourcesOf(const corev1::Container& container, const corev1::Pod& pod) {
   runtime::Resources out = BoundsOf(container.resources());
-  const std::string& qos = pod.status().qos_class();
-  out.oom_score_adj = qos == "Guaranteed" ? 0 : qos == "BestEffort" ? 1000 : 500;
+  // A container sees only its own cgroup, so a limit of the whole pod is repeated there.
+  const runtime::Resources whole = BoundsOf(pod.spec().resources());
+  if (out.cpu_quota_millis == 0) out.cpu_quota_millis = whole.cpu_quota_millis;
+  if (out.memory_bytes == 0) out.memory_bytes = whole.memory_bytes;
   return out;
 }
 
@@ -216,6 +292,7 @@ absl::StatusOr<runtime::ContainerSpec> MakeContainerSpec(const corev1::Pod& pod,
   out.stdin = container.stdin();
   out.stdin_once = container.stdin_once();
   out.resources = ResourcesOf(container, pod);
+  out.resources.oom_score_adj = OomScoreOf(container, pod, places.node_memory_bytes);
   for (const corev1::EphemeralContainer& added : pod.spec().ephemeral_containers()) {
     if (added.ephemeral_container_common().name() == container.name()) {
       out.target = added.target_container_name();
@@ -230,6 +307,9 @@ absl::StatusOr<runtime::ContainerSpec> MakeContainerSpec(const corev1::Pod& pod,
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Mount> files,
                          MakePodFiles(pod, container, places));
   out.mounts.insert(out.mounts.end(), files.begin(), files.end());
+  if (!places.volumes_dir.empty()) {
+    SKIFF_RETURN_IF_ERROR(MakeNestedMountPoints(pod, container, out.mounts));
+  }
   return out;
 }
 

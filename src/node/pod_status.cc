@@ -141,7 +141,9 @@ void NameMounts(const corev1::Container& container, corev1::ContainerStatus* out
     mounted->set_name(mount.name());
     mounted->set_mount_path(mount.mount_path());
     mounted->set_read_only(mount.read_only());
-    if (mount.read_only()) mounted->set_recursive_read_only("Disabled");
+    if (!mount.read_only()) continue;
+    const std::string& mode = mount.recursive_read_only();
+    mounted->set_recursive_read_only(mode.empty() || mode == "Disabled" ? "Disabled" : "Enabled");
   }
 }
 

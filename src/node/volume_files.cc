@@ -115,7 +115,9 @@ absl::Status LinkNames(const std::string& dir, const VolumeFiles& files) {
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(dir, error)) {
     const std::string name = entry.path().filename();
-    if (!absl::StartsWith(name, "..") && !names.contains(name)) fs::remove_all(entry.path(), error);
+    // What is not a link is the mount point of a nested volume; removing it would unmount that.
+    if (absl::StartsWith(name, "..") || names.contains(name) || !entry.is_symlink(error)) continue;
+    fs::remove(entry.path(), error);
   }
   return absl::OkStatus();
 }

@@ -222,11 +222,17 @@ absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source) {
   const std::string& type = source.type();
   std::error_code error;
   if (type.empty() || type == "DirectoryOrCreate") {
-    if (!fs::exists(path, error)) fs::create_directories(path, error);
-    if (error) return ErrnoStatus(error.value(), absl::StrCat("hostPath ", path));
+    fs::path made;
+    for (const fs::path& part : fs::path(path)) {
+      made /= part;
+      if (!fs::exists(made, error) && fs::create_directory(made, error)) chmod(made.c_str(), 0755);
+      if (error) return ErrnoStatus(error.value(), absl::StrCat("hostPath ", path));
+    }
   } else if (type == "FileOrCreate") {
+    const bool existed = fs::exists(path, error);
     const UniqueFd made(open(path.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0644));
     if (!made.valid()) return ErrnoStatus(errno, absl::StrCat("hostPath ", path));
+    if (!existed) fchmod(made.get(), 0644);  // Past the process's umask.
   }
   struct stat info;
   if (stat(path.c_str(), &info) != 0) {

@@ -69,7 +69,7 @@ struct ContainerSpec {
   std::vector<std::string> args;  // Overrides the image's cmd (see Kubernetes' command and args).
   std::vector<std::pair<std::string, std::string>> env;  // On top of the image's.
   std::string working_dir;                               // Empty: the image's, or /.
-  std::vector<Mount> mounts;                             // In order.
+  std::vector<Mount> mounts;                             // In any order: parents are mounted first.
   Resources resources;
   bool read_only_root = false;
   bool privileged = false;
@@ -138,6 +138,9 @@ inline absl::Status NoTarget(const std::string& target) {
   return absl::InvalidArgumentError("unable to find target container \"" + target + "\"");
 }
 
+// Lists the probes and hooks of a simulated pod that fail: see fake/fake_runtime.h.
+inline constexpr char kFailAnnotation[] = "fake.skiff.dev/fail";
+
 // Something about this pod changed: read its State.
 using PodChanged = std::function<void(const std::string& pod_uid)>;
 
@@ -170,6 +173,25 @@ class Runtime {
   // Sends a signal to the container's first process. kNotFound if it is not running.
   virtual absl::Status SignalContainer(const std::string& pod_uid, const std::string& container,
                                        int signal) = 0;
+
+  // Returns the StopSignal of the image that the container runs, or nothing if it names none.
+  virtual std::optional<int> ImageStopSignal(const std::string& /*pod_uid*/,
+                                             const std::string& /*container*/) {
+    return std::nullopt;
+  }
+
+  // Returns the result of a simulated container's probe or hook ("startup", "readiness",
+  // "liveness", "postStart" or "preStop", in any case), or nothing if the container is real. May
+  // come at any time.
+  virtual std::optional<absl::Status> SimulateHandler(const std::string& /*pod_uid*/,
+                                                      const std::string& /*container*/,
+                                                      absl::string_view /*handler*/) {
+    return std::nullopt;
+  }
+  // Passes on the pod's current annotations that begin with kFailAnnotation, which decide those
+  // results. Does not block; may come at any time.
+  virtual void SetHandlerFailures(const std::string& /*pod_uid*/,
+                                  const std::map<std::string, std::string>& /*annotations*/) {}
 
   // SIGKILL to all processes of the container, through its cgroup.
   virtual absl::Status KillContainer(const std::string& pod_uid, const std::string& container) = 0;

@@ -259,7 +259,7 @@ TEST_CASE("CpuAndMemoryLimitsAreSet") {
   const std::string quota = CgroupFile(machine, "main.0", "cpu.cfs_quota_us", "cpu.max");
   CHECK((quota == "25000\n" || quota == "25000 100000\n"));
   const std::string shares = CgroupFile(machine, "main.0", "cpu.shares", "cpu.weight");
-  CHECK((shares == "256\n" || shares == "10\n"));
+  CHECK((shares == "256\n" || shares == "35\n"));
   CHECK(CgroupFile(machine, "main.0", "memory.limit_in_bytes", "memory.max") ==
         absl::StrCat(64 << 20, "\n"));
   for (int i = 0; i < 100; ++i) {

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <fstream>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -225,6 +227,32 @@ absl::Status FakeRuntime::SignalContainer(const std::string& pod_uid, const std:
 
 absl::Status FakeRuntime::KillContainer(const std::string& pod_uid, const std::string& container) {
   return SignalContainer(pod_uid, container, SIGKILL);
+}
+
+std::optional<absl::Status> FakeRuntime::SimulateHandler(const std::string& pod_uid,
+                                                         const std::string& container,
+                                                         absl::string_view handler) {
+  MutexLock lock(&shared_->mutex);
+  const auto it = shared_->pods.find(pod_uid);
+  if (it == shared_->pods.end()) return NoPod(pod_uid);
+  const std::string failing = ScriptOf(it->second.spec, "fail", container);
+  for (const absl::string_view name : absl::StrSplit(failing, ',')) {
+    if (!absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(name), handler)) continue;
+    return absl::UnavailableError(
+        absl::StrCat("failure injected by the annotation ", kFailAnnotation));
+  }
+  return absl::OkStatus();
+}
+
+void FakeRuntime::SetHandlerFailures(const std::string& pod_uid,
+                                     const std::map<std::string, std::string>& annotations) {
+  MutexLock lock(&shared_->mutex);
+  const auto it = shared_->pods.find(pod_uid);
+  if (it == shared_->pods.end()) return;
+  auto& known = it->second.spec.annotations;
+  std::erase_if(known,
+                [](const auto& entry) { return absl::StartsWith(entry.first, kFailAnnotation); });
+  known.insert(annotations.begin(), annotations.end());
 }
 
 void FakeRuntime::IgnoreSigterm(bool ignore) {

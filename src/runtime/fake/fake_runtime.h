@@ -8,6 +8,8 @@
 //   fake.skiff.dev/output         what it writes to its log when it starts
 //   fake.skiff.dev/start-error    why it cannot start
 //   fake.skiff.dev/oom            "true": it ends as OOMKilled
+//   fake.skiff.dev/fail           the probes and hooks that fail, separated by commas: startup,
+//                                 readiness, liveness, postStart, preStop. Changes apply at once.
 //
 // Threads: any; events arrive on the executor.
 #pragma once
@@ -41,6 +43,11 @@ class FakeRuntime final : public Runtime {
   absl::Status SignalContainer(const std::string& pod_uid, const std::string& container,
                                int signal) override;
   absl::Status KillContainer(const std::string& pod_uid, const std::string& container) override;
+  std::optional<absl::Status> SimulateHandler(const std::string& pod_uid,
+                                              const std::string& container,
+                                              absl::string_view handler) override;
+  void SetHandlerFailures(const std::string& pod_uid,
+                          const std::map<std::string, std::string>& annotations) override;
   bool CanResize() const override { return true; }
   absl::Status ResizeContainer(const std::string& pod_uid, const std::string& container,
                                const Resources& resources) override;

@@ -235,6 +235,9 @@ absl::StatusOr<Image> ImageStore::ReadImage(const std::string& id) const {
   image.working_dir = Text(section["WorkingDir"]);
   image.user = Text(section["User"]);
   image.stop_signal = Text(section["StopSignal"]);
+  if (dom::object volumes; section["Volumes"].get(volumes) == simdjson::SUCCESS) {
+    for (const dom::key_value_pair volume : volumes) image.volumes.emplace_back(volume.key);
+  }
   return image;
 }
 

@@ -35,6 +35,7 @@ struct Image {
   std::string working_dir;
   std::string user;  // "", "1000", "1000:1000", "nobody"
   std::string stop_signal;
+  std::vector<std::string> volumes;  // The paths of its VOLUME instructions.
 };
 
 class ImageStore {

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cmath>
 #include <filesystem>
 #include <fstream>
 
@@ -74,10 +75,18 @@ int64_t Number(const std::string& path) {
 
 }  // namespace
 
+int64_t CpuWeight(int64_t shares) {
+  if (shares <= 2) return 1;
+  if (shares >= 262144) return 10000;
+  const double l = std::log2(static_cast<double>(shares));
+  return static_cast<int64_t>(std::ceil(std::pow(10.0, (l * l + 125 * l - 126) / 612)));
+}
+
 absl::StatusOr<Cgroups> Cgroups::Detect() {
   Cgroups out;
   std::ifstream mounts("/proc/self/mountinfo");
   std::string line;
+  std::string cpuset_mount;
   while (std::getline(mounts, line)) {
     const std::vector<std::string> sides = absl::StrSplit(line, absl::MaxSplits(" - ", 1));
     if (sides.size() != 2) continue;
@@ -93,6 +102,7 @@ absl::StatusOr<Cgroups> Cgroups::Detect() {
           std::string& options = out.v1_options_[before[4]];
           absl::StrAppend(&options, options.empty() ? "" : ",", option);
         }
+        if (option == "cpuset") cpuset_mount = before[4];
       }
     }
   }
@@ -100,6 +110,7 @@ absl::StatusOr<Cgroups> Cgroups::Detect() {
     return absl::FailedPreconditionError(
         "no cgroup2 hierarchy is mounted: mount -t cgroup2 none /sys/fs/cgroup");
   }
+  out.separate_cpuset_ = !cpuset_mount.empty() && !out.v1_options_.contains(cpuset_mount);
   out.v2_controllers_ = Words(out.v2_ + "/cgroup.controllers");
   return out;
 }
@@ -152,7 +163,14 @@ std::vector<Cgroups::View> Cgroups::Views() const {
   out.push_back({"/sys/fs/cgroup", "tmpfs", "mode=755,size=16k"});
   for (const auto& [mount, options] : v1_options_) {
     out.push_back({absl::StrCat("/sys/fs/cgroup/", options), "cgroup", options});
+    // Programs look for each controller of a shared hierarchy under its own name.
+    for (const absl::string_view name : absl::StrSplit(options, ',')) {
+      if (name == options) continue;
+      out.push_back({absl::StrCat("/sys/fs/cgroup/", name), "symlink", options});
+    }
   }
+  // The JVM ignores every v1 limit unless cpuset is mounted too.
+  if (separate_cpuset_) out.push_back({"/sys/fs/cgroup/cpuset", "cgroup", "cpuset"});
   out.push_back({"/sys/fs/cgroup/unified", "cgroup2", ""});
   return out;
 }
@@ -249,9 +267,7 @@ absl::Status Cgroups::LimitV1(const std::string& group, const Resources& limits)
 absl::Status Cgroups::LimitV2(const std::string& group, const Resources& limits, bool whole) const {
   const std::string path = V2(group);
   if (HasV2("cpu") && limits.cpu_shares > 0) {
-    // The usual mapping of shares 2..262144 to weights 1..10000 (KEP-2254).
-    const int64_t shares = std::clamp<int64_t>(limits.cpu_shares, 2, 262144);
-    const int64_t weight = 1 + (shares - 2) * 9999 / 262142;
+    const int64_t weight = CpuWeight(limits.cpu_shares);
     SKIFF_RETURN_IF_ERROR(WriteControl(path + "/cpu.weight", absl::StrCat(weight)));
   }
   if (HasV2("cpu") && limits.cpu_quota_millis > 0) {

@@ -17,6 +17,10 @@
 
 namespace skiff::runtime {
 
+// Converts cpu.shares of cgroup v1 to cpu.weight of v2 as runc does. The curve maps the minimum,
+// the default and the maximum to each other: 2 to 1, 1024 to 100 and 262144 to 10000.
+int64_t CpuWeight(int64_t shares);
+
 class Cgroups {
  public:
   // Finds the hierarchies in /proc/self/mountinfo. kFailedPrecondition: no v2 hierarchy.
@@ -36,7 +40,7 @@ class Cgroups {
   // themselves by their limits.
   struct View {
     std::string target;
-    std::string type;
+    std::string type;  // Of the file system; "symlink" is a link to `data`.
     std::string data;
   };
   std::vector<View> Views() const;
@@ -80,7 +84,8 @@ class Cgroups {
 
   std::map<std::string, std::string> v1_;  // Controller -> mount point: cpu, cpuacct, memory, pids.
   std::map<std::string, std::string> v1_options_;  // Mount point -> "cpu,cpuacct".
-  std::string v2_;                                 // Mount point.
+  bool separate_cpuset_ = false;  // cpuset has a v1 hierarchy, which pods see but do not join.
+  std::string v2_;                // Mount point.
   std::vector<std::string> v2_controllers_;
 };
 

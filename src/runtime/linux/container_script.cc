@@ -1,14 +1,20 @@
 #include "runtime/linux/container_script.h"
 
+#include <glob.h>
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
+#include <algorithm>
+
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "runtime/linux/capabilities.h"
+#include "runtime/linux/mounts.h"
 #include "runtime/sysctls.h"
 
 namespace skiff::runtime {
@@ -71,8 +77,32 @@ absl::Status AddOverlay(const Image& image, const std::string& dir, Script* scri
   return absl::OkStatus();
 }
 
+// The root of an overlay has the mode of its upper directory, which Skiff's umask must not narrow.
+absl::Status MakeUpperDirectory(const std::string& dir) {
+  const std::string upper = dir + "/upper";
+  if ((mkdir(upper.c_str(), 0755) != 0 && errno != EEXIST) || chmod(upper.c_str(), 0755) != 0) {
+    return ErrnoStatus(errno, upper);
+  }
+  return absl::OkStatus();
+}
+
+void MaskKernelPaths(Script* script) {
+  for (const char* path : kMasked) script->Step({"mask", path});
+  glob_t found{};
+  if (glob("/sys/devices/system/cpu/cpu[0-9]*/thermal_throttle", 0, nullptr, &found) == 0) {
+    for (size_t i = 0; i < found.gl_pathc; ++i) script->Step({"mask", found.gl_pathv[i]});
+  }
+  globfree(&found);
+  for (const char* path : kReadOnly) script->Step({"readonly", path});
+}
+
+bool HasMountAt(const std::vector<PlannedMount>& mounts, absl::string_view target) {
+  return std::any_of(mounts.begin(), mounts.end(),
+                     [&](const PlannedMount& each) { return each.mount.target == target; });
+}
+
 void AddKernelFilesystems(const ContainerSpec& container, const ContainerPlace& place,
-                          Script* script) {
+                          const std::vector<PlannedMount>& mounts, Script* script) {
   for (const char* path : {"/proc", "/sys", "/dev"}) script->Step({"mkdir", path});
   const std::string safe = Flags(MS_NOSUID | MS_NODEV | MS_NOEXEC);
   const std::string kernel =
@@ -80,49 +110,35 @@ void AddKernelFilesystems(const ContainerSpec& container, const ContainerPlace& 
   script->Step({"mount", "proc", "/proc", "proc", safe, ""});
   script->Step({"mount", "sysfs", "/sys", "sysfs", kernel, ""});
   for (const Cgroups::View& view : place.cgroup_views) {
+    if (view.type == "symlink") {
+      script->Step({"symlink", view.data, view.target});
+      continue;
+    }
     script->Step({"mount", view.type, view.target, view.type, view.type == "tmpfs" ? safe : kernel,
                   view.data});
   }
   // The tmpfs that holds the mounts of several hierarchies.
-  if (place.cgroup_views.size() > 1) {
+  if (place.cgroup_views.size() > 1 && !container.privileged) {
     script->Step({"remount-ro", place.cgroup_views.front().target});
   }
   script->Step(
-      {"mount", "tmpfs", "/dev", "tmpfs", Flags(MS_NOSUID | MS_STRICTATIME), "mode=755,size=64k"});
+      {"mount", "tmpfs", "/dev", "tmpfs", Flags(MS_NOSUID | MS_STRICTATIME), "mode=755,size=64m"});
   for (const DeviceNode& device : kDevices) {
     script->Step({"device", device.path, absl::StrCat(makedev(device.major, device.minor))});
   }
   script->Step({"mount", "devpts", "/dev/pts", "devpts", Flags(MS_NOSUID | MS_NOEXEC),
                 "newinstance,ptmxmode=0666,mode=0620,gid=5"});
-  script->Step({"mount", "shm", "/dev/shm", "tmpfs", safe, "mode=1777,size=64m"});
+  if (!HasMountAt(mounts, "/dev/shm")) {
+    script->Step({"mount", "shm", "/dev/shm", "tmpfs", safe, "mode=1777,size=64m"});
+  }
   script->Step({"mount", "mqueue", "/dev/mqueue", "mqueue", safe, ""});
   script->Step({"symlink", "pts/ptmx", "/dev/ptmx"});
   script->Step({"symlink", "/proc/self/fd", "/dev/fd"});
   script->Step({"symlink", "/proc/self/fd/0", "/dev/stdin"});
   script->Step({"symlink", "/proc/self/fd/1", "/dev/stdout"});
   script->Step({"symlink", "/proc/self/fd/2", "/dev/stderr"});
-}
-
-// Trees are picked up before the root changes, while the host's names can still be seen.
-void PickUpMounts(const ContainerSpec& container, Script* script) {
-  for (size_t i = 0; i < container.mounts.size(); ++i) {
-    const Mount& mount = container.mounts[i];
-    if (!mount.source.empty()) script->Step({"tree", absl::StrCat(i), mount.source, "1"});
-  }
-}
-
-void PutDownMounts(const ContainerSpec& container, Script* script) {
-  for (size_t i = 0; i < container.mounts.size(); ++i) {
-    const Mount& mount = container.mounts[i];
-    if (mount.source.empty()) {
-      const std::string size = mount.size_bytes > 0 ? absl::StrCat(",size=", mount.size_bytes) : "";
-      script->Step({"mount", "tmpfs", mount.target, "tmpfs", Flags(MS_NOSUID | MS_NODEV),
-                    absl::StrCat("mode=1777", size)});
-    } else {
-      script->Step({"attach", absl::StrCat(i), mount.target, mount.read_only ? "1" : "0",
-                    mount.propagate_from_host ? "1" : "0"});
-    }
-  }
+  if (access("/proc/kcore", F_OK) == 0) script->Step({"symlink", "/proc/kcore", "/dev/core"});
+  if (container.privileged && place.shim_version >= 2) AddHostDevices(script);
 }
 
 void AddUser(const User& user, Script* script) {
@@ -134,17 +150,31 @@ void AddUser(const User& user, Script* script) {
 std::vector<std::string> Argv(const ContainerSpec& container, const Image& image) {
   // command replaces entrypoint and cmd; args alone replace cmd (Kubernetes, "Define a command").
   std::vector<std::string> argv = container.command.empty() ? image.entrypoint : container.command;
+  // This is how a Dockerfile clears the entrypoint of its base image.
+  if (container.command.empty() && argv.size() == 1 && argv[0].empty()) argv.clear();
   const std::vector<std::string>* rest = &container.args;
   if (rest->empty() && container.command.empty()) rest = &image.cmd;
   argv.insert(argv.end(), rest->begin(), rest->end());
   return argv;
 }
 
+// A pod on the host's network also shares the host's UTS namespace.
+std::string HostnameIn(const PodSpec& pod) {
+  char name[256] = "";
+  return pod.host_network && gethostname(name, sizeof name - 1) == 0 ? name : pod.hostname;
+}
+
+std::string WorkingDirectory(const ContainerSpec& container, const Image& image) {
+  const std::string& dir =
+      container.working_dir.empty() ? image.working_dir : container.working_dir;
+  return absl::StartsWith(dir, "/") ? dir : "/" + dir;
+}
+
 std::vector<std::pair<std::string, std::string>> Environment(const PodSpec& pod,
                                                              const ContainerSpec& container,
                                                              const Image& image, const User& user) {
   std::vector<std::pair<std::string, std::string>> env = {
-      {"PATH", kDefaultPath}, {"HOSTNAME", pod.hostname}, {"HOME", user.home}};
+      {"PATH", kDefaultPath}, {"HOSTNAME", HostnameIn(pod)}, {"HOME", user.home}};
   const auto put = [&](const std::pair<std::string, std::string>& variable) {
     for (auto& existing : env) {
       if (existing.first == variable.first) {
@@ -154,9 +184,12 @@ std::vector<std::pair<std::string, std::string>> Environment(const PodSpec& pod,
     }
     env.push_back(variable);
   };
-  for (const auto& variable : image.env) put(variable);
   if (container.tty) put({"TERM", "xterm"});
+  for (const auto& variable : image.env) put(variable);
   for (const auto& variable : container.env) put(variable);
+  for (auto& [name, value] : env) {
+    if (name == "HOME" && value.empty()) value = user.home;
+  }
   return env;
 }
 
@@ -194,8 +227,9 @@ absl::Status AddRights(const ContainerSpec& container, const User& user, uint64_
   }
   script->Step({"bounding", absl::StrCat(mask)});
   AddUser(user, script);
-  // An ordinary user has none in effect; what a set-user-ID program may gain is the bounding set's.
-  script->Step({"caps", absl::StrCat(user.uid == 0 ? mask : 0)});
+  // execve clears these for a user other than root. Until then they must stay permitted: under
+  // no_new_privs, file capabilities grant only what the caller had (capabilities(7)).
+  script->Step({"caps", absl::StrCat(mask)});
   script->Step({"deathsig"});
   return absl::OkStatus();
 }
@@ -216,6 +250,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   Launch launch;
   launch.image_id = image.id;
   launch.user = user;
+  launch.stop_signal = image.stop_signal;
   ChooseNamespaces(pod, container, &launch);
   Script& script = launch.script;
   script.Step(
@@ -223,25 +258,27 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   JoinGroups(place, &script);
   script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
   script.Step({"slave"});
-  PickUpMounts(container, &script);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<PlannedMount> mounts,
+                         PlanMounts(pod, container, image, place.dir, place.shim_version >= 2));
+  OpenMountSources(mounts, &script);
+  SKIFF_RETURN_IF_ERROR(MakeUpperDirectory(place.dir));
   SKIFF_RETURN_IF_ERROR(AddOverlay(image, place.dir, &script));
   script.Step({"pivot", place.dir});
-  AddKernelFilesystems(container, place, &script);
+  FillImageVolumes(mounts, &script);
+  AddKernelFilesystems(container, place, mounts, &script);
   // Volumes come last: what they hold, and where they are put, may lead any path astray.
   for (const auto& [name, value] : pod.sysctls) {
     script.Step({"write", SysctlFile(name), value});
   }
-  if (!container.privileged) {
-    for (const char* path : kMasked) script.Step({"mask", path});
-    for (const char* path : kReadOnly) script.Step({"readonly", path});
-  }
-  PutDownMounts(container, &script);
-  const std::string cwd = !container.working_dir.empty() ? container.working_dir
-                          : !image.working_dir.empty()   ? image.working_dir
-                                                         : "/";
+  if (!container.privileged) MaskKernelPaths(&script);
+  AttachMounts(mounts, &script);
+  const std::string cwd = WorkingDirectory(container, image);
   script.Step({"cwd", cwd});
   if (container.read_only_root) script.Step({"remount-ro", "/"});
   if (container.tty) script.Step({"terminal"});
+  if (container.tty && place.shim_version >= 2 && !HasMountAt(mounts, "/dev")) {
+    script.Step({"console"});
+  }
   launch.program.Step({"cwd", cwd});
   uint64_t mask = BoundingSet();
   if (!container.privileged) {

@@ -14,6 +14,11 @@
 
 namespace skiff::runtime {
 
+// A pod keeps its shim across upgrades of Skiff, and a shim rejects steps that it does not know.
+// The pod's record names the version; a record without one means 1. Version 2 adds the steps
+// pod-shm, image-volume, node and console.
+inline constexpr int kShimVersion = 2;
+
 // What both kinds of container need to know of their place.
 struct ContainerPlace {
   std::string dir;                    // Of this attempt: made, empty, absolute.
@@ -22,6 +27,7 @@ struct ContainerPlace {
   std::vector<Cgroups::View> cgroup_views;
   bool host_network = false;
   SeccompFilters* filters = nullptr;
+  int shim_version = kShimVersion;
 };
 
 // Whose process numbers a container sees.
@@ -36,6 +42,7 @@ struct Launch {
   Pids pids = Pids::kOwn;
   std::string image_id;
   ContainerUser user;
+  std::string stop_signal;  // As the image spells it.
 };
 
 // A container of an image: an overlay root, the usual mounts, dropped rights. kNotFound: no such
@@ -53,8 +60,8 @@ void JoinGroups(const ContainerPlace& place, Script* script);
 // CLONE_NEW… of a container's own, and whose pids it has.
 void ChooseNamespaces(const PodSpec& pod, const ContainerSpec& container, Launch* launch);
 
-// The steps that take rights away, for a user with the capabilities of `mask`: those in effect are
-// for root only.
+// The steps that take rights away, for a user with the capabilities of `mask`. After execve only
+// root and programs with file capabilities have them.
 absl::Status AddRights(const ContainerSpec& container, const User& user, uint64_t mask,
                        SeccompFilters* filters, Script* script);
 

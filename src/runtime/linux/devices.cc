@@ -21,9 +21,10 @@ struct AllowedDevice {
   int major;
   int minor;
 };
-constexpr AllowedDevice kOpen[] = {{1, 3}, {1, 5}, {1, 7},
-                                   {1, 8}, {1, 9},  // null zero full random urandom
-                                   {5, 0}, {5, 2}, {136, kAnyMinor}};  // tty ptmx pts/*
+constexpr AllowedDevice kOpen[] = {
+    {1, 3},   {1, 5}, {1, 7},           {1, 8}, {1, 9},  // null zero full random urandom
+    {5, 0},   {5, 2}, {136, kAnyMinor},                  // tty ptmx pts/*
+    {10, 200}};  // net/tun, as runc: creating an interface still needs NET_ADMIN
 
 bpf_insn Load32(uint8_t to, uint8_t from, int offset) {
   return {.code = BPF_LDX | BPF_MEM | BPF_W,

@@ -18,7 +18,7 @@ class DeviceFilter {
   // kFailedPrecondition: the kernel takes no such programs, and why.
   static absl::StatusOr<DeviceFilter> Load();
 
-  // Any node may be made; null, zero, full, random, urandom, tty and pseudo-terminals may be
+  // Any node may be made; null, zero, full, random, urandom, tun, tty and pseudo-terminals may be
   // opened, nothing else, by every process of the v2 group at `path`. The group takes it with it.
   absl::Status Attach(const std::string& path) const;
 

@@ -23,8 +23,10 @@
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/mounts.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
+#include "runtime/signals.h"
 #include "runtime/sysctls.h"
 
 namespace skiff::runtime {
@@ -57,6 +59,8 @@ std::string FormatPod(const PodSpec& pod) {
   std::map<std::string, std::string> fields = {
       {"log_dir", pod.log_dir},
       {"hostname", pod.hostname},
+      {"shim", absl::StrCat(kShimVersion)},
+      {"host_ipc", pod.host_ipc ? "1" : "0"},
       {"host_pid", pod.host_pid ? "1" : "0"},
       {"share_pids", pod.share_process_namespace ? "1" : "0"},
       {"host_network", pod.host_network ? "1" : "0"}};
@@ -71,12 +75,18 @@ PodSpec ReadPod(const std::string& dir, const std::string& uid) {
   for (const auto& [key, value] : ParseFields(ReadRecord(dir + "/pod"))) {
     if (key == "log_dir") pod.log_dir = value;
     if (key == "hostname") pod.hostname = value;
+    if (key == "host_ipc") pod.host_ipc = value == "1";
     if (key == "host_pid") pod.host_pid = value == "1";
     if (key == "share_pids") pod.share_process_namespace = value == "1";
     if (key == "host_network") pod.host_network = value == "1";
     if (absl::StartsWith(key, "sysctl.")) pod.sysctls[key.substr(7)] = value;
   }
   return pod;
+}
+
+int ShimVersionOf(const std::string& dir) {
+  int version = 0;
+  return absl::SimpleAtoi(ParseFields(ReadRecord(dir + "/pod"))["shim"], &version) ? version : 1;
 }
 
 absl::Time FromNanos(int64_t nanos) { return absl::FromUnixNanos(nanos); }
@@ -354,6 +364,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   place.v1_tasks = cgroups_.V1Tasks(Group(pod_uid, leaf));
   place.cgroup_views = cgroups_.Views();
   place.filters = &filters_;
+  place.shim_version = ShimVersionOf(dir);
   SKIFF_RETURN_IF_ERROR(MakeDirs(place.dir));
   SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(pod.log_dir, "/", container.name)));
   SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod_uid, leaf), container.resources, /*whole=*/true));
@@ -370,6 +381,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   if (!container.termination_message_path.empty()) {
     spec.mounts.push_back({termination, container.termination_message_path});
   }
+  SortMounts(&spec.mounts);
   SKIFF_ASSIGN_OR_RETURN(const Launch launch, options_.images != nullptr
                                                   ? LinuxLaunch(pod, spec, place, *options_.images)
                                                   : ProcessLaunch(pod, spec, place));
@@ -383,8 +395,8 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
     }
   }
   SKIFF_RETURN_IF_ERROR(WriteRecord(
-      place.dir + "/image",
-      absl::StrCat(launch.image_id, "\n", container.image, "\n", FormatUser(launch.user))));
+      place.dir + "/image", absl::StrCat(launch.image_id, "\n", container.image, "\n",
+                                         FormatUser(launch.user), "\n", launch.stop_signal)));
   SKIFF_RETURN_IF_ERROR(WriteRecord(place.dir + "/program", launch.program.bytes()));
   SKIFF_RETURN_IF_ERROR(
       WriteRecord(absl::StrCat(dir, "/", leaf, ".script"), launch.script.bytes()));
@@ -490,6 +502,19 @@ absl::Status SandboxRuntime::SignalContainer(const std::string& pod_uid,
   return absl::NotFoundError(absl::StrCat("container ", container, " is not running"));
 }
 
+std::optional<int> SandboxRuntime::ImageStopSignal(const std::string& pod_uid,
+                                                   const std::string& container) {
+  const auto attempts = LatestAttempts(Dir(pod_uid));
+  const auto it = attempts.find(container);
+  if (it == attempts.end() || options_.images == nullptr) return std::nullopt;
+  const std::vector<std::string> record = absl::StrSplit(
+      ReadRecord(absl::StrCat(Dir(pod_uid), "/", container, ".", it->second, "/image")), '\n');
+  if (record.size() > 3) return ParseSignal(record[3]);
+  // An earlier version started the container and did not record the signal.
+  const auto image = options_.images->Find(record[0]);
+  return image.ok() ? ParseSignal(image->stop_signal) : std::nullopt;
+}
+
 absl::Status SandboxRuntime::KillContainer(const std::string& pod_uid,
                                            const std::string& container) {
   const auto attempts = LatestAttempts(Dir(pod_uid));
@@ -554,6 +579,7 @@ absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
     if (!entry.is_directory(error)) continue;
     SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "upper"));
     SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "work"));
+    SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "volumes"));
   }
   return absl::OkStatus();
 }

@@ -56,6 +56,8 @@ class SandboxRuntime final : public Runtime {
                                                 const ContainerSpec& container) override;
   absl::Status SignalContainer(const std::string& pod_uid, const std::string& container,
                                int signal) override;
+  std::optional<int> ImageStopSignal(const std::string& pod_uid,
+                                     const std::string& container) override;
   absl::Status KillContainer(const std::string& pod_uid, const std::string& container) override;
   bool CanResize() const override { return true; }
   absl::Status ResizeContainer(const std::string& pod_uid, const std::string& container,

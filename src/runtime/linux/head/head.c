@@ -51,7 +51,8 @@ struct container {
 static struct container* containers[kMaxContainers];
 static int epoll_fd;
 static const char* pod_dir;
-static pid_t pause_pid; /* 0: the pod's containers do not share their pids. */
+static int shared_memory = -1; /* Keeps the pod's /dev/shm; -1 if the pod uses the host's. */
+static pid_t pause_pid;        /* 0: the pod's containers do not share their pids. */
 
 static long long now_ns(void) {
   struct timespec now;
@@ -150,12 +151,15 @@ static void become(const char* script, int ways[kWays][2]) {
   for (int i = 0; i < 3; ++i) {
     if (dup2(streams[i] < 0 ? null : streams[i], i) < 0) _exit(127);
   }
-  int reporting = fcntl(ways[kStarting][1], F_DUPFD_CLOEXEC, kChannel + 1);
-  int channel = fcntl(ways[kTerminal][1], F_DUPFD_CLOEXEC, kChannel + 1);
+  int reporting = fcntl(ways[kStarting][1], F_DUPFD_CLOEXEC, kSharedMemory + 1);
+  int channel = fcntl(ways[kTerminal][1], F_DUPFD_CLOEXEC, kSharedMemory + 1);
+  int memory = fcntl(shared_memory, F_DUPFD_CLOEXEC, kSharedMemory + 1);
+  /* Nothing else of the head's: a working directory of /proc/self/fd/N would lead there. */
+  close_range(kChannel, kSharedMemory, 0);
   if (dup3(reporting, kReport, O_CLOEXEC) < 0) _exit(127);
   if (channel >= 0 && dup3(channel, kChannel, O_CLOEXEC) < 0) _exit(127);
-  /* Nothing else of the head's: a working directory of /proc/self/fd/N would lead there. */
-  close_range(channel >= 0 ? kChannel + 1 : kChannel, ~0U, 0);
+  if (memory >= 0 && dup3(memory, kSharedMemory, O_CLOEXEC) < 0) _exit(127);
+  close_range(kSharedMemory + 1, ~0U, 0);
   setsid();
   report(run_script(open(script, O_RDONLY | O_CLOEXEC)));
   _exit(127);
@@ -405,6 +409,21 @@ static void bring_up_loopback(void) {
   close(fd);
 }
 
+/* Best effort: a user namespace may not map the range, and /proc/sys may be read-only. */
+static void try_sysctl(const char* path, const char* value) {
+  int fd = open(path, O_WRONLY | O_CLOEXEC);
+  ssize_t ignored = write(fd, value, strlen(value));
+  (void)ignored;
+  close(fd);
+}
+
+/* As with containerd 2, any user may listen on a low port and send ICMP echo requests. */
+static void set_network_defaults(void) {
+  bring_up_loopback();
+  try_sysctl("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+  try_sysctl("/proc/sys/net/ipv4/ping_group_range", "0 2147483647");
+}
+
 static int listen_here(void) {
   int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -460,7 +479,11 @@ static int boot(const char* dir, unsigned long flags, const char* hostname, cons
   setsid();
   prctl(PR_SET_NAME, "skiff-head");
   if (unshare((int)flags) != 0) die("cannot make the pod's namespaces");
-  if (flags & CLONE_NEWNET) bring_up_loopback();
+  if (flags & CLONE_NEWNET) set_network_defaults();
+  if (flags & CLONE_NEWIPC) {
+    shared_memory = create_shared_memory(dir);
+    if (shared_memory < 0) die("cannot create the pod's /dev/shm");
+  }
   if ((flags & CLONE_NEWUTS) && sethostname(hostname, strlen(hostname)) != 0) die("hostname");
   int listener = listen_here();
   int ready[2];

@@ -10,7 +10,8 @@ enum {
   kChannel = 4, /* Of one that enters, its keeper's way to the manager, */
   kScript = 5,  /* what it is to do, */
   kInside = 6,  /* and the directory in /proc of a process that is in there. */
-  kMostPassed = 6
+  kMostPassed = 6,
+  kSharedMemory = 5 /* Of a new container: what create_shared_memory() returned. */
 };
 
 /* A descriptor that the head's loop waits for. What `ready` does may end this and others. */
@@ -72,6 +73,13 @@ pid_t start_pause(const char* dir);
 /* This process stays where it is; its children from now on see the processes that `pid` sees. -1,
  * and errno, if they do not. */
 int bear_children_with(pid_t pid);
+
+/* Creates the pod's /dev/shm (shm.c) and returns the descriptor that keeps it. `dir` is any
+ * directory. On failure returns -1 with errno, and the process must exit. */
+int create_shared_memory(const char* dir);
+
+/* Returns a detached mount of the /dev/shm that `space` keeps. Fails like the above. */
+int clone_shared_memory(int space);
 
 /* Makes this process's command line, which names paths of the machine, "pause". */
 void forget_words(void);

@@ -141,6 +141,54 @@ static int do_tree(char** w) {
   return 0;
 }
 
+/* pod-shm SLOT: like "tree", for the pod's /dev/shm. */
+static int do_pod_shm(char** w) {
+  int slot = atoi(w[0]);
+  if (slot < 0 || slot >= kMaxTrees) return say("too many mounts in one container");
+  trees[slot] = clone_shared_memory(kSharedMemory);
+  if (trees[slot] < 0) return fail("/dev/shm");
+  is_directory[slot] = 1;
+  close(kSharedMemory);
+  return 0;
+}
+
+static int is_empty_directory(int fd) {
+  DIR* entries = fdopendir(openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (entries == NULL) return 0;
+  struct dirent* entry;
+  do {
+    entry = readdir(entries);
+  } while (entry != NULL && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+  closedir(entries);
+  return entry == NULL;
+}
+
+/* image-volume SLOT PATH: SLOT holds an empty host directory for the image's VOLUME at PATH. If
+ * PATH is empty in the image, that directory takes its owner and mode; it is not on overlayfs, as
+ * Docker in Docker requires. Otherwise SLOT gets a mount of PATH itself, which needs no copy and
+ * stays writable when the root becomes read-only. */
+static int do_image_volume(char** w) {
+  int slot = atoi(w[0]);
+  struct stat info;
+  int path = open_inside(w[1], O_PATH, 0);
+  if (path < 0) return errno == ENOENT ? 0 : fail(w[1]);
+  if (fstat(path, &info) != 0) return fail(w[1]);
+  if (is_empty_directory(path)) {
+    if (fchownat(trees[slot], ".", info.st_uid, info.st_gid, 0) != 0 ||
+        fchmodat(trees[slot], ".", info.st_mode & 07777, 0) != 0) {
+      return fail(w[1]);
+    }
+  } else {
+    close(trees[slot]);
+    trees[slot] =
+        (int)syscall(SYS_open_tree, path, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
+    if (trees[slot] < 0) return fail(w[1]);
+    is_directory[slot] = S_ISDIR(info.st_mode);
+  }
+  close(path);
+  return 0;
+}
+
 /* Opens where a tree is to be mounted; makes it if missing. */
 static int open_target(const char* path, int directory) {
   if (make_directories(path, directory) != 0) return -1;
@@ -187,6 +235,36 @@ static int do_pivot(char** w) {
 static int do_device(char** w) {
   if (mknod(w[0], S_IFCHR | 0666, (dev_t)strtoul(w[1], NULL, 10)) != 0) return fail(w[0]);
   if (chmod(w[0], 0666) != 0) return fail(w[0]);
+  return 0;
+}
+
+/* node PATH MODE MAJOR-MINOR UID GID: a device node, unless PATH exists. */
+static int do_node(char** w) {
+  mode_t mode = (mode_t)strtoul(w[1], NULL, 10);
+  if (make_directories(w[0], 0) != 0) return -1;
+  if (mknod(w[0], mode, (dev_t)strtoull(w[2], NULL, 10)) != 0) {
+    return errno == EEXIST ? 0 : fail(w[0]);
+  }
+  if (chown(w[0], (uid_t)strtoul(w[3], NULL, 10), (gid_t)strtoul(w[4], NULL, 10)) != 0 ||
+      chmod(w[0], mode & 07777) != 0) {
+    return fail(w[0]);
+  }
+  return 0;
+}
+
+/* console: mounts the terminal that is standard input at /dev/console. */
+static int do_console(void) {
+  int tree =
+      (int)syscall(SYS_open_tree, 0, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
+  if (tree < 0) return fail("/dev/console");
+  int target = open_target("/dev/console", 0);
+  if (target < 0) return -1;
+  if (syscall(SYS_move_mount, tree, "", target, "",
+              MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) != 0) {
+    return fail("/dev/console");
+  }
+  close(target);
+  close(tree);
   return 0;
 }
 
@@ -456,6 +534,28 @@ static int do_limit(char** w) {
   return 0;
 }
 
+/* The steps that build the container's file system. */
+static int execute_file_system_step(const char* op, char** w, int n) {
+  if (strcmp(op, "mount") == 0 && n == 5) return do_mount(w);
+  if (strcmp(op, "tree") == 0 && n == 3) return do_tree(w);
+  if (strcmp(op, "pod-shm") == 0 && n == 1) return do_pod_shm(w);
+  if (strcmp(op, "image-volume") == 0 && n == 2) return do_image_volume(w);
+  if (strcmp(op, "attach") == 0 && n == 4) return do_attach(w);
+  if (strcmp(op, "pivot") == 0 && n == 1) return do_pivot(w);
+  if (strcmp(op, "mkdir") == 0 && n == 1) return do_mkdir(w);
+  if (strcmp(op, "symlink") == 0 && n == 2) {
+    return symlink(w[0], w[1]) != 0 && errno != EEXIST ? fail(w[1]) : 0;
+  }
+  if (strcmp(op, "device") == 0 && n == 2) return do_device(w);
+  if (strcmp(op, "node") == 0 && n == 5) return do_node(w);
+  if (strcmp(op, "console") == 0 && n == 0) return do_console();
+  if (strcmp(op, "own-dev") == 0 && n == 0) return do_own_dev();
+  if (strcmp(op, "mask") == 0 && n == 1) return do_mask(w);
+  if (strcmp(op, "readonly") == 0 && n == 1) return do_readonly(w);
+  if (strcmp(op, "remount-ro") == 0 && n == 1) return do_remount_ro(w);
+  return say("a step that this head does not know");
+}
+
 static int execute(struct step* s) {
   char** w = s->words + 1;
   const char* op = s->words[0];
@@ -475,19 +575,6 @@ static int execute(struct step* s) {
   if (strcmp(op, "slave") == 0 && n == 0) {
     return mount(NULL, "/", NULL, MS_SLAVE | MS_REC, NULL) != 0 ? fail("/") : 0;
   }
-  if (strcmp(op, "mount") == 0 && n == 5) return do_mount(w);
-  if (strcmp(op, "tree") == 0 && n == 3) return do_tree(w);
-  if (strcmp(op, "attach") == 0 && n == 4) return do_attach(w);
-  if (strcmp(op, "pivot") == 0 && n == 1) return do_pivot(w);
-  if (strcmp(op, "mkdir") == 0 && n == 1) return do_mkdir(w);
-  if (strcmp(op, "symlink") == 0 && n == 2) {
-    return symlink(w[0], w[1]) != 0 && errno != EEXIST ? fail(w[1]) : 0;
-  }
-  if (strcmp(op, "device") == 0 && n == 2) return do_device(w);
-  if (strcmp(op, "own-dev") == 0 && n == 0) return do_own_dev();
-  if (strcmp(op, "mask") == 0 && n == 1) return do_mask(w);
-  if (strcmp(op, "readonly") == 0 && n == 1) return do_readonly(w);
-  if (strcmp(op, "remount-ro") == 0 && n == 1) return do_remount_ro(w);
   if (strcmp(op, "limit") == 0 && n == 3) return do_limit(w);
   if (strcmp(op, "bounding") == 0 && n == 1) return do_bounding(w);
   if (strcmp(op, "caps") == 0 && n == 1) return do_capabilities(w);
@@ -514,7 +601,7 @@ static int execute(struct step* s) {
     return chdir(w[0]) != 0 ? fail_cwd(w[0]) : check_cwd(w[0]);
   }
   if (strcmp(op, "exec") == 0 && n == 0) return do_exec();
-  return say("a step that this head does not know");
+  return execute_file_system_step(op, w, n);
 }
 
 /* The whole file, in memory that is never freed: execve takes care of it. */
@@ -535,6 +622,7 @@ static char* read_all(int file, size_t* size) {
 const char* run_script(int file) {
   /* What is in the container already may not look at this process, nor at what it has open. */
   prctl(PR_SET_DUMPABLE, 0);
+  umask(022); /* As runc: the umask that Skiff was started with stays outside. */
   size_t size = 0;
   static struct step s;
   char* bytes = read_all(file, &size);
