@@ -285,6 +285,9 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   static absl::StatusOr<SnapshotInfo> RestoreSnapshot(
       const std::string& path, const std::string& data_dir,
       const std::optional<MemberOptions>& member = std::nullopt);
+
+  // The absolute path of the data directory, which is a temporary one if the options named none.
+  virtual std::string data_dir() const = 0;
 };
 
 }  // namespace skiff

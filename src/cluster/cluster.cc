@@ -79,6 +79,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     SKIFF_ASSIGN_OR_RETURN(apiserver::AdmissionPlugins hooks,
                            HostedAdmission(options_.extensions.admission, armed));
     SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
+    data_dir_ = home_->path();
     SKIFF_RETURN_IF_ERROR(MakeLoops());
     SKIFF_RETURN_IF_ERROR(OpenControlPlane(apiserver::DefaultAdmission(std::move(hooks))));
     MakeDrivenClient();
@@ -162,6 +163,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   std::string kubeconfig() const override {
     return Kubeconfig(url_, certificates_ ? &*certificates_ : nullptr);
   }
+  std::string data_dir() const override { return data_dir_; }
 
   absl::StatusOr<std::vector<std::string>> LoadImage(const std::string& path) override {
     return Inside([&]() -> absl::StatusOr<std::vector<std::string>> {
@@ -555,6 +557,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   const std::shared_ptr<LogSink> sink_;
   Metrics metrics_;
   std::unique_ptr<Home> home_;
+  std::string data_dir_;  // The path of `home_`, which Close() resets.
   std::unique_ptr<Loops> loops_;
   VirtualTime* virtual_time_ = nullptr;  // The same; null in real time.
   // Of several members in real time, which share a thread.
