@@ -1,8 +1,6 @@
 // `skiff convert`: objects in another encoding, by the codec with which the server reads and
 // writes.
-#include <fstream>
 #include <iostream>
-#include <sstream>
 #include <utility>
 #include <vector>
 
@@ -12,15 +10,14 @@
 #include "absl/strings/strip.h"
 #include "api/codec.h"
 #include "api/defaulting.h"
-#include "api/json_value.h"
+#include "api/manifest.h"
 #include "api/versions.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "cli/commands.h"
 
 namespace skiff::cli {
 namespace {
-
-using api::JsonValue;
 
 struct Typed {
   api::TypeMeta type;
@@ -28,15 +25,10 @@ struct Typed {
 };
 
 absl::StatusOr<std::string> ReadAll(const std::string& file) {
-  std::ostringstream text;
-  if (file == "-") {
-    text << std::cin.rdbuf();
-    return text.str();
-  }
-  std::ifstream in(file, std::ios::binary);
-  if (!in) return absl::NotFoundError("cannot be read");
-  text << in.rdbuf();
-  return text.str();
+  if (file == "-") return ReadDescriptorContents(STDIN_FILENO, "cannot be read");
+  const UniqueFd fd(open(file.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!fd.valid()) return ErrnoStatus(errno, "cannot be read");
+  return ReadDescriptorContents(fd.get(), "cannot be read");
 }
 
 // Of a kind that is served, or of its list: Pod, PodList. Null if there is none.
@@ -75,12 +67,8 @@ absl::StatusOr<Typed> FromProtobuf(absl::string_view bytes) {
 absl::Status AppendJson(const std::string& json, std::vector<Typed>* out) {
   SKIFF_ASSIGN_OR_RETURN(api::TypeMeta type, api::ReadTypeMeta(json));
   if (type.kind == "List" && type.api_version == "v1") {
-    SKIFF_ASSIGN_OR_RETURN(const JsonValue list, JsonValue::Parse(json));
-    const JsonValue* items = list.Find("items");
-    if (items == nullptr) return absl::OkStatus();
-    for (const JsonValue& item : items->items()) {
-      SKIFF_RETURN_IF_ERROR(AppendJson(item.ToString(), out));
-    }
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> items, api::ManifestObjects(json));
+    for (const std::string& item : items) SKIFF_RETURN_IF_ERROR(AppendJson(item, out));
     return absl::OkStatus();
   }
   SKIFF_ASSIGN_OR_RETURN(Typed object, NewOf(std::move(type)));
@@ -101,7 +89,7 @@ absl::StatusOr<std::vector<Typed>> Decode(const std::string& bytes) {
     out.push_back(std::move(object));
     return out;
   }
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(bytes));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::ManifestDocuments(bytes));
   for (const std::string& document : documents) {
     SKIFF_RETURN_IF_ERROR(AppendJson(document, &out));
   }

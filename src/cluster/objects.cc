@@ -7,6 +7,7 @@
 #include "api/codec.h"
 #include "api/custom_kind.h"
 #include "api/errors.h"
+#include "api/manifest.h"
 #include "api/patch.h"
 #include "api/selector.h"
 #include "apiserver/custom/definition.h"
@@ -31,34 +32,8 @@ std::string NamespaceFor(const api::ResourceInfo& resource, const std::string& n
   return resource.namespaced ? name_space : "";
 }
 
-// The objects of a manifest, each as JSON; those in a v1 List come one by one.
-absl::StatusOr<std::vector<std::string>> Documents(const std::string& manifest) {
-  SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> texts, api::YamlToJson(manifest));
-  std::vector<std::string> out;
-  for (std::string& text : texts) {
-    // Most are no list: only what might be is parsed.
-    if (!absl::StrContains(text, "\"List\"")) {
-      out.push_back(std::move(text));
-      continue;
-    }
-    SKIFF_ASSIGN_OR_RETURN(const JsonValue value, JsonValue::Parse(text));
-    const JsonValue* kind = value.Find("kind");
-    if (kind == nullptr || kind->text() != "List") {
-      out.push_back(std::move(text));
-      continue;
-    }
-    const JsonValue* items = value.Find("items");
-    if (items != nullptr && !items->is_null() && !items->is_array()) {
-      return absl::InvalidArgumentError("List: items must be an array of objects");
-    }
-    if (items == nullptr) continue;
-    for (const JsonValue& item : items->items()) out.push_back(item.ToString());
-  }
-  return out;
-}
-
 absl::StatusOr<std::string> OnlyDocument(const std::string& manifest) {
-  SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> documents, Documents(manifest));
+  SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> documents, api::ManifestObjects(manifest));
   if (documents.size() == 1) return std::move(documents[0]);
   return absl::InvalidArgumentError(
       absl::StrCat("the manifest holds ", documents.size(), " objects; want exactly one"));
@@ -238,7 +213,7 @@ absl::StatusOr<Applied> Objects::ApplyOne(const std::string& json, const std::st
 
 absl::StatusOr<std::vector<Applied>> Objects::Apply(const std::string& manifest,
                                                     const std::string& name_space) {
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, Documents(manifest));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::ManifestObjects(manifest));
   std::vector<Applied> out;
   for (const std::string& document : documents) {
     absl::StatusOr<Applied> applied = ApplyOne(document, name_space);

@@ -1,5 +1,9 @@
 #include "cluster/wait_condition.h"
 
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -9,6 +13,27 @@ namespace skiff::cluster {
 namespace {
 
 using api::JsonValue;
+
+absl::string_view WithoutQuotes(absl::string_view text) {
+  const bool quoted =
+      text.size() >= 2 && text.front() == text.back() && absl::StrContains("'\"", text.front());
+  return quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+// The step ?(@.FIELD==VALUE), which selects the first item of a list with that value.
+struct ItemFilter {
+  absl::string_view field;
+  absl::string_view value;
+};
+
+std::optional<ItemFilter> ParseItemFilter(absl::string_view step) {
+  if (!absl::ConsumePrefix(&step, "?(@.") || !absl::ConsumeSuffix(&step, ")")) return std::nullopt;
+  const size_t equals = step.find("==");
+  if (equals == absl::string_view::npos) return std::nullopt;
+  const absl::string_view field = absl::StripAsciiWhitespace(step.substr(0, equals));
+  if (field.find_first_of(".[ ") != absl::string_view::npos) return std::nullopt;
+  return ItemFilter{field, WithoutQuotes(absl::StripAsciiWhitespace(step.substr(equals + 2)))};
+}
 
 absl::StatusOr<std::vector<std::string>> ParsePath(absl::string_view written) {
   const auto invalid = [&] {
@@ -24,6 +49,11 @@ absl::StatusOr<std::vector<std::string>> ParsePath(absl::string_view written) {
       const size_t end = path.find(']');
       if (end == absl::string_view::npos) return invalid();
       absl::string_view step = path.substr(0, end);
+      // Wildcards, slices, unions and other filters would never match.
+      if (!absl::StartsWith(step, "'") && !ParseItemFilter(step) &&
+          (absl::StartsWith(step, "-") || step.find_first_of("?*:,") != absl::string_view::npos)) {
+        return invalid();
+      }
       if (absl::ConsumePrefix(&step, "'") && !absl::ConsumeSuffix(&step, "'")) return invalid();
       steps.emplace_back(step);
       path.remove_prefix(end + 1);
@@ -47,7 +77,16 @@ absl::StatusOr<std::vector<std::string>> ParsePath(absl::string_view written) {
 const JsonValue* Walk(const JsonValue& object, const std::vector<std::string>& steps) {
   const JsonValue* at = &object;
   for (const std::string& step : steps) {
-    if (at->is_array()) {
+    if (const std::optional<ItemFilter> filter = ParseItemFilter(step)) {
+      const auto found =
+          std::find_if(at->items().begin(), at->items().end(), [&](const auto& item) {
+            const JsonValue* field = item.Find(filter->field);
+            return field != nullptr &&
+                   (field->is_string() ? field->text() : field->ToString()) == filter->value;
+          });
+      if (found == at->items().end()) return nullptr;
+      at = &*found;
+    } else if (at->is_array()) {
       size_t index = 0;
       if (!absl::SimpleAtoi(step, &index) || index >= at->items().size()) return nullptr;
       at = &at->items()[index];
@@ -108,7 +147,7 @@ absl::StatusOr<WaitCondition> WaitCondition::Parse(absl::string_view text) {
     const size_t equals = rest.find('=', brace == absl::string_view::npos ? 0 : brace);
     out.name_ = std::string(rest.substr(0, equals));
     out.any_value_ = equals == absl::string_view::npos;
-    if (!out.any_value_) out.value_ = std::string(rest.substr(equals + 1));
+    if (!out.any_value_) out.value_ = std::string(WithoutQuotes(rest.substr(equals + 1)));
     auto steps = ParsePath(out.name_);
     if (!steps.ok()) return steps.status();
     out.steps_ = *std::move(steps);

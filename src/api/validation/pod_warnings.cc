@@ -142,9 +142,9 @@ void LookAtVariables(const Container& container, const Path& path, Warnings* war
 }
 
 // Ports of all containers of a pod, which share its addresses.
-class Ports {
+class PortWarnings {
  public:
-  explicit Ports(Warnings* warnings) : warnings_(warnings) {}
+  explicit PortWarnings(Warnings* warnings) : warnings_(warnings) {}
 
   void Look(const Container& container, const Path& path) {
     for (int i = 0; i < container.ports_size(); ++i) Look(container.ports(i), path[i]);
@@ -189,7 +189,7 @@ class Ports {
 };
 
 void LookAtContainers(const corev1::PodSpec& spec, const Path& path, Warnings* warnings) {
-  Ports ports(warnings);
+  PortWarnings ports(warnings);
   const auto look = [&](const auto& containers, const Path& list) {
     for (int i = 0; i < containers.size(); ++i) {
       LookAtAmounts(containers[i].resources(), list[i] / "resources", warnings);
