@@ -1,20 +1,26 @@
-// A cluster's API over HTTP, as the command line speaks it.
+// A cluster's API over HTTP, as the command line speaks it. Requests share one connection.
 //
 // Threads: one at a time.
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "api/json_value.h"
+#include "client/remote/kubeconfig.h"
+#include "http/client.h"
 
 namespace skiff::cli {
 
 class ApiClient {
  public:
-  // Reads `kubeconfig` (empty: $KUBECONFIG, or ~/.kube/config) for the server and the user of its
-  // current context. kNotFound, kInvalidArgument: naming the file.
-  static absl::StatusOr<ApiClient> FromKubeconfig(const std::string& kubeconfig);
+  // `timeout` bounds each request.
+  static absl::StatusOr<ApiClient> FromConfig(const client::RestConfig& config,
+                                              absl::Duration timeout = absl::InfiniteDuration());
 
   // The socket of the member over that data directory.
   static ApiClient OfMember(const std::string& data_dir);
@@ -23,31 +29,29 @@ class ApiClient {
     int status = 0;
     std::string body;
   };
-  // `path` begins with a slash. An answer of 400 and above is an error with the server's own words.
+  // `path` begins with a slash. A status of 300 and above is an error with the server's message.
+  // The server's warnings go to standard error, each once.
   absl::StatusOr<Reply> Call(const std::string& method, const std::string& path,
                              const std::string& body = "",
                              const std::string& content_type = "application/json",
                              const std::string& accept = "application/json");
-  // Hands on the body as it comes, until it ends or `take` returns false.
-  absl::Status Stream(const std::string& path, std::function<bool(absl::string_view)> take);
+  // A GET whose response is a JSON object.
+  absl::StatusOr<api::JsonValue> GetJson(const std::string& path,
+                                         const std::string& accept = "application/json");
+  // Hands on the body as it comes, until it ends or `take` returns false. kDeadlineExceeded: it
+  // has lasted for `timeout`.
+  absl::Status Stream(const std::string& path, std::function<bool(absl::string_view)> take,
+                      absl::Duration timeout = absl::InfiniteDuration());
 
  private:
-  // In PEM, or empty.
-  struct Credentials {
-    std::string authority;
-    std::string certificate;
-    std::string key;
-    std::string token;
-    bool trust_anybody = false;
-  };
-  explicit ApiClient(std::string server, std::string socket = "")
-      : server_(std::move(server)), socket_(std::move(socket)) {}
-  // Everything that a request needs but its method, its headers and where its answer goes.
-  void Prepare(void* curl, const std::string& url) const;
+  ApiClient(std::string server, http::ClientOptions options);
+  absl::StatusOr<Reply> Send(http::ClientRequest request, http::BodyStream stream);
 
   std::string server_;
-  Credentials credentials_;
   std::string socket_;  // In the file system, instead of the server's address.
+  std::unique_ptr<http::Client> http_;
+  http::ClientRequest common_;  // The base URL, credentials and timeout of every request.
+  std::set<std::string> warnings_;
 };
 
 // For a URL's path or query (RFC 3986).

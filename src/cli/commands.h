@@ -1,16 +1,19 @@
 // What each sub-command does. All return what went wrong; main() prints it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "client/remote/kubeconfig.h"
 
 namespace skiff::cli {
 
+// The options of every client command.
 struct Common {
-  std::string kubeconfig;
-  std::string name_space = "default";
+  client::KubeconfigOptions kubeconfig;
+  std::string request_timeout = "0";
 };
 
 struct DevOptions {
@@ -48,18 +51,40 @@ absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, 
 absl::Status SnapshotRestore(const std::string& file, const std::string& data_dir,
                              const ServerOptions& options);
 
-struct GetOptions {
-  std::vector<std::string> what;  // KIND [NAME…], or KIND/NAME…
-  std::string output;             // "", wide, json, yaml, name
+// The arguments that choose objects.
+struct Selection {
+  std::vector<std::string> what;   // KIND [NAME…], or KIND/NAME…
+  std::vector<std::string> files;  // Files, directories, URLs, or - for standard input.
+  bool recursive = false;
   std::string selector;
+  std::string field_selector;
+  bool all = false;
   bool all_namespaces = false;
+};
+
+struct GetOptions {
+  Selection selection;
+  std::string output;  // "", wide, json, yaml, name
   bool no_headers = false;
+  bool show_labels = false;
+  bool ignore_not_found = false;
   bool watch = false;
 };
 absl::Status Get(const Common& common, const GetOptions& options);
-absl::Status Apply(const Common& common, const std::vector<std::string>& files);
-absl::Status Delete(const Common& common, const std::vector<std::string>& files,
-                    const std::vector<std::string>& what);
+// An object that fails does not keep the others from being applied.
+absl::Status Apply(const Common& common, const Selection& selection);
+
+struct DeleteOptions {
+  Selection selection;
+  std::string cascade = "background";
+  int64_t grace_period = -1;
+  bool now = false;
+  bool force = false;
+  bool ignore_not_found = false;
+  std::optional<bool> wait;  // Unset: it waits if there is a timeout.
+  std::string timeout = "0";
+};
+absl::Status Delete(const Common& common, const DeleteOptions& options);
 
 // Prints the objects of `file` (- is standard input) in another encoding: json, yaml or protobuf.
 // It reads all three. `version`, unless empty: the version of their kind to make them over to,
@@ -72,11 +97,18 @@ struct LogsOptions {
   std::string container;
   bool follow = false;
   bool previous = false;
+  bool timestamps = false;
   int64_t tail = -1;
+  std::string since = "0";
 };
 absl::Status Logs(const Common& common, const LogsOptions& options);
-absl::Status Wait(const Common& common, const std::vector<std::string>& what,
-                  const std::string& condition, int timeout_seconds);
+
+struct WaitOptions {
+  Selection selection;
+  std::string condition;
+  std::string timeout = "30s";
+};
+absl::Status Wait(const Common& common, const WaitOptions& options);
 
 struct RunOptions {
   std::string name;

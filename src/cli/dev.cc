@@ -1,12 +1,10 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <memory>
@@ -19,6 +17,8 @@
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "cli/commands.h"
+#include "cli/kubeconfig_file.h"
+#include "cli/running_cluster.h"
 #include "skiff/cluster.h"
 #ifdef SKIFF_TCMALLOC
 #include <gperftools/malloc_extension.h>
@@ -33,19 +33,6 @@ absl::StatusOr<RuntimeKind> RuntimeOf(const std::string& name) {
   if (name == "fake") return RuntimeKind::kFake;
   return absl::InvalidArgumentError(
       absl::StrCat("--runtime: \"", name, "\" is not one of linux, process, fake"));
-}
-
-absl::Status WriteKubeconfig(const std::string& path, const std::string& text) {
-  std::error_code error;
-  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
-  std::filesystem::remove(path, error);
-  const mode_t before = umask(0077);  // The admin's key is in it.
-  std::ofstream file(path);
-  umask(before);
-  file << text;
-  file.close();
-  if (!file) return absl::PermissionDeniedError(absl::StrCat("cannot write kubeconfig ", path));
-  return absl::OkStatus();
 }
 
 ClusterOptions OptionsOf(const DevOptions& options) {
@@ -117,7 +104,14 @@ class Opening {
       cluster_ = std::move(opened);
       changed_.NotifyAll();
     }
-    SKIFF_RETURN_IF_ERROR(WriteKubeconfig(kubeconfig_, cluster->kubeconfig()));
+    SKIFF_RETURN_IF_ERROR(MergeIntoKubeconfig(kubeconfig_, cluster->kubeconfig()));
+    // A service without a home directory runs all the same.
+    const absl::Status published =
+        record_.Publish({cluster->url(), cluster->data_dir(), kubeconfig_, cluster->kubeconfig()});
+    if (!published.ok()) {
+      std::cerr << "Warning: other commands need --kubeconfig and --data-dir to find this cluster: "
+                << published.message() << std::endl;
+    }
     if (member) {
       SKIFF_ASSIGN_OR_RETURN(const bool serves, AwaitServing(cluster));
       if (!serves) return absl::OkStatus();
@@ -149,6 +143,7 @@ class Opening {
 
   ClusterOptions options_;
   const std::string kubeconfig_;
+  RunningClusterRecord record_;
   Mutex mutex_;
   CondVar changed_;
   bool done_ ABSL_GUARDED_BY(mutex_) = false;
@@ -203,10 +198,8 @@ absl::Status Serve(ClusterOptions options, std::string kubeconfig, bool stop_pod
   files.rlim_cur = files.rlim_max;
   setrlimit(RLIMIT_NOFILE, &files);
 
-  if (kubeconfig.empty()) {
-    const char* home = std::getenv("HOME");
-    kubeconfig = absl::StrCat(home == nullptr ? "/root" : home, "/.kube/skiff");
-  }
+  if (kubeconfig.empty()) kubeconfig = DefaultKubeconfigPath();
+  SKIFF_RETURN_IF_ERROR(CheckKubeconfigFile(kubeconfig));
   Opening opening(std::move(options), std::move(kubeconfig));
   ThreadPool opener(1);
   opener.Run([&opening] { opening.Run(); });

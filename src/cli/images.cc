@@ -1,26 +1,25 @@
 // `skiff image`: the images of a data directory, whether or not a cluster runs over it.
 #include "cluster/images.h"
 
-#include <cstdlib>
 #include <iomanip>
 #include <iostream>
 
 #include "base/status.h"
 #include "cli/commands.h"
+#include "cli/running_cluster.h"
 
 namespace skiff::cli {
 namespace {
 
-std::string DataDir(const std::string& given) {
-  if (!given.empty()) return given;
-  const char* env = std::getenv("SKIFF_DATA_DIR");
-  return env != nullptr ? env : "/var/lib/skiff";
+absl::StatusOr<std::unique_ptr<runtime::ImageStore>> OpenImagesOf(const std::string& given) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string data_dir, FindDataDir(given));
+  return cluster::OpenImages(data_dir);
 }
 
 }  // namespace
 
 absl::Status ImageLoad(const std::string& data_dir, const std::string& file) {
-  SKIFF_ASSIGN_OR_RETURN(const auto store, cluster::OpenImages(DataDir(data_dir)));
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(data_dir));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Image> loaded, store->Load(file));
   for (const runtime::Image& image : loaded) {
     for (const std::string& reference : image.references) {
@@ -32,7 +31,7 @@ absl::Status ImageLoad(const std::string& data_dir, const std::string& file) {
 }
 
 absl::Status ImageList(const std::string& data_dir) {
-  SKIFF_ASSIGN_OR_RETURN(const auto store, cluster::OpenImages(DataDir(data_dir)));
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(data_dir));
   std::cout << std::left << std::setw(50) << "IMAGE" << std::setw(16) << "ID"
             << "SIZE\n";
   for (const runtime::Image& image : store->List()) {

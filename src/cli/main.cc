@@ -1,12 +1,16 @@
 // The command line: arguments and output, nothing else.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <iostream>
 
+#include "cli/arguments.h"
 #include "cli/commands.h"
 
 namespace {
 
 using skiff::cli::Common;
+
+constexpr char kVersionLine[] = "skiff " SKIFF_VERSION " (Kubernetes v1.35 API)";
 
 int Report(const absl::Status& status) {
   if (status.ok()) return 0;
@@ -23,10 +27,10 @@ struct Arguments {
   skiff::cli::GetOptions get;
   skiff::cli::LogsOptions logs;
   skiff::cli::RunOptions run;
-  std::vector<std::string> files;
-  std::vector<std::string> what;
-  std::string condition;
-  std::string timeout = "30s";
+  skiff::cli::Selection apply;
+  skiff::cli::DeleteOptions del;
+  skiff::cli::WaitOptions wait;
+  std::vector<std::string> after_dashes;  // Of `run`, as they were given.
   std::string data_dir;
   std::string file;
   std::string name;
@@ -40,8 +44,33 @@ struct Arguments {
 // Adds a command that talks to a running cluster.
 CLI::App* AddClient(CLI::App& app, Arguments& args, const char* name, const char* help) {
   CLI::App* command = app.add_subcommand(name, help);
-  command->add_option("--kubeconfig", args.common.kubeconfig, "The cluster to talk to");
-  command->add_option("-n,--namespace", args.common.name_space, "The namespace (default)");
+  skiff::client::KubeconfigOptions& config = args.common.kubeconfig;
+  const auto add = [command](const char* names, std::string& value, const char* text) {
+    command->add_option(names, value, text)->take_last()->group("Connection");
+  };
+  add("--kubeconfig", config.path,
+      "The kubeconfig; default: $KUBECONFIG, the running `skiff dev`, ~/.kube/config");
+  add("-n,--namespace", config.name_space, "The namespace; default: the context's");
+  add("--context", config.context, "The context; default: the current one");
+  add("--cluster", config.cluster, "The kubeconfig's cluster to use instead of the context's");
+  add("--user", config.user, "The kubeconfig's user to use instead of the context's");
+  add("-s,--server", config.server, "The URL of the API server");
+  add("--token", config.token, "A bearer token");
+  add("--certificate-authority", config.certificate_authority, "The file of the server's CA");
+  add("--client-certificate", config.client_certificate, "The file of a client certificate");
+  add("--client-key", config.client_key, "The file of its key");
+  add("--tls-server-name", config.tls_server_name, "The name in the server's certificate");
+  add("--request-timeout", args.common.request_timeout, "The limit for each request; 0: none");
+  add("--as", config.impersonate_user, "The user to impersonate");
+  command->add_option("--as-group", config.impersonate_groups, "A group to impersonate")
+      ->allow_extra_args(false)
+      ->group("Connection");
+  command
+      ->add_flag_function(
+          "--insecure-skip-tls-verify",
+          [&config](int64_t count) { config.insecure_skip_tls_verify = count > 0; },
+          "Accept any certificate of the server")
+      ->group("Connection");
   return command;
 }
 
@@ -52,7 +81,8 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "http://127.0.0.1:PORT without TLS");
   command->add_option("--token-auth-file", options->token_auth_file,
                       "Users known by a token: lines of TOKEN,USER,UID,\"GROUP,GROUP\"");
-  command->add_option("--kubeconfig", options->kubeconfig, "Where to write the kubeconfig");
+  command->add_option("--kubeconfig", options->kubeconfig,
+                      "The kubeconfig to add the context `skiff` to; default: ~/.kube/skiff");
   command->add_option("--runtime", options->runtime,
                       "linux, process or fake: for pods that name none");
   command->add_flag("-v,--verbose", options->verbose, "Say more on standard error");
@@ -134,57 +164,93 @@ void AddSnapshots(CLI::App& app, Arguments& args) {
   });
 }
 
+CLI::Option* AddFiles(CLI::App* command, skiff::cli::Selection* selection) {
+  command->add_flag("-R,--recursive", selection->recursive, "Read subdirectories of -f too");
+  return command->add_option("-f,--filename", selection->files,
+                             "YAML or JSON: a file, a directory, a URL, or - for standard input");
+}
+
+void AddSelection(CLI::App* command, skiff::cli::Selection* selection) {
+  command->add_option("what", selection->what, "KIND [NAME…] or KIND/NAME…");
+  AddFiles(command, selection);
+  command->add_option("-l,--selector", selection->selector, "Labels: app=web")->take_last();
+  command->add_option("--field-selector", selection->field_selector, "Fields: spec.nodeName=a");
+  command->add_flag("-A,--all-namespaces", selection->all_namespaces, "Of every namespace");
+}
+
 void AddObjects(CLI::App& app, Arguments& args) {
   CLI::App* apply = AddClient(app, args, "apply", "Create or change what a manifest says");
-  apply->add_option("-f,--filename", args.files, "YAML or JSON; - for standard input")->required();
-  apply->callback([&args] { args.result = Report(skiff::cli::Apply(args.common, args.files)); });
+  AddFiles(apply, &args.apply)->required();
+  apply->callback([&args] { args.result = Report(skiff::cli::Apply(args.common, args.apply)); });
 
   CLI::App* get = AddClient(app, args, "get", "Show objects: get pods, get pod/web-1 -o yaml");
-  get->add_option("what", args.get.what, "KIND [NAME…] or KIND/NAME…")->required();
-  get->add_option("-o,--output", args.get.output, "wide, json, yaml or name");
-  get->add_option("-l,--selector", args.get.selector, "Labels: app=web");
-  get->add_flag("-A,--all-namespaces", args.get.all_namespaces, "Of every namespace");
+  AddSelection(get, &args.get.selection);
+  get->add_option("-o,--output", args.get.output, "wide, json, yaml or name")->take_last();
   get->add_flag("--no-headers", args.get.no_headers, "Without the first line");
+  get->add_flag("--show-labels", args.get.show_labels, "Add a column of labels");
+  get->add_flag("--ignore-not-found", args.get.ignore_not_found, "A missing object is no error");
   get->add_flag("-w,--watch", args.get.watch, "Then go on with every change, in JSON");
   get->callback([&args] { args.result = Report(skiff::cli::Get(args.common, args.get)); });
 
   CLI::App* del = AddClient(app, args, "delete", "Delete objects");
-  del->add_option("what", args.what, "KIND NAME… or KIND/NAME…");
-  del->add_option("-f,--filename", args.files, "What a manifest names");
-  del->callback(
-      [&args] { args.result = Report(skiff::cli::Delete(args.common, args.files, args.what)); });
+  AddSelection(del, &args.del.selection);
+  del->add_flag("--all", args.del.selection.all, "Every object of the kind in the namespace");
+  del->add_flag("--ignore-not-found", args.del.ignore_not_found, "A missing object is no error");
+  del->add_option("--cascade", args.del.cascade, "What happens to the object's dependents")
+      ->check(CLI::IsMember({"background", "foreground", "orphan"}));
+  del->add_option("--grace-period", args.del.grace_period, "Seconds to stop; -1: the pod's own");
+  del->add_flag("--now", args.del.now, "The same as --grace-period 1");
+  del->add_flag("--force", args.del.force, "Remove a pod without waiting for its node");
+  del->add_flag_function(
+      "--wait", [&args](int64_t count) { args.del.wait = count > 0; },
+      "Return when the objects are gone");
+  del->add_option("--timeout", args.del.timeout, "Wait, and for how long at most; 0: no limit");
+  del->callback([&args] { args.result = Report(skiff::cli::Delete(args.common, args.del)); });
 
   CLI::App* wait = AddClient(app, args, "wait", "Wait until an object is as asked");
-  wait->add_option("what", args.what, "KIND/NAME…")->required();
-  wait->add_option("--for", args.condition, "condition=NAME, delete, or jsonpath={PATH}=VALUE")
+  AddSelection(wait, &args.wait.selection);
+  wait->add_flag("--all", args.wait.selection.all, "Every object of the kind in the namespace");
+  wait->add_option("--for", args.wait.condition,
+                   "condition=NAME[=STATUS], jsonpath={PATH}[=VALUE], create or delete")
       ->required();
-  wait->add_option("--timeout", args.timeout, "How long at most, in seconds: 30s");
-  wait->callback([&args] {
-    const int seconds = std::max(1, std::atoi(args.timeout.c_str()));
-    args.result = Report(skiff::cli::Wait(args.common, args.what, args.condition, seconds));
-  });
+  wait->add_option("--timeout", args.wait.timeout, "How long at most: 90s, 5m, or seconds")
+      ->take_last();
+  wait->callback([&args] { args.result = Report(skiff::cli::Wait(args.common, args.wait)); });
 }
 
 void AddPods(CLI::App& app, Arguments& args) {
   CLI::App* logs = AddClient(app, args, "logs", "Print a container's output");
   logs->add_option("what", args.logs.what, "POD, or job/NAME")->required();
-  logs->add_option("-c,--container", args.logs.container, "Which one, where there are several");
+  CLI::Option* container =
+      logs->add_option("-c,--container", args.logs.container, "Which one, where there are several");
+  logs->add_option("name", args.logs.container, "The container, as with -c")->excludes(container);
+  logs->add_option("--since", args.logs.since, "Only lines newer than this: 5m; 0: all");
+  logs->add_flag("--timestamps", args.logs.timestamps, "Begin each line with its time");
   logs->add_flag("-f,--follow", args.logs.follow, "Go on as it grows");
   logs->add_flag("-p,--previous", args.logs.previous, "Of the run before");
   logs->add_option("--tail", args.logs.tail, "Only the last so many lines");
   logs->callback([&args] { args.result = Report(skiff::cli::Logs(args.common, args.logs)); });
 
   CLI::App* run = AddClient(app, args, "run", "Run one pod: run hello --image web:v1 -- CMD");
-  run->add_option("name", args.run.name, "Its name")->required();
+  run->add_option("name", args.run.name, "Its name (required)");
   run->add_option("--image", args.run.image, "What it runs");
   run->add_option("--restart", args.run.restart, "Always, OnFailure or Never");
   run->add_option("--runtime-class", args.run.runtime_class, "linux, process or fake");
-  run->add_option("command", args.run.command, "After --: the command instead of the image's");
-  run->callback([&args] { args.result = Report(skiff::cli::Run(args.common, args.run)); });
+  run->add_option("words", args.run.command, "After --: the command instead of the image's");
+  run->add_flag("--command")
+      ->description("Accepted as in kubectl; the words after -- are always the command");
+  run->callback([&args] {
+    for (const std::string& word : args.after_dashes) {
+      (args.run.name.empty() ? args.run.name : args.run.command.emplace_back()) = word;
+    }
+    if (args.run.name.empty()) throw CLI::RequiredError("name");
+    args.result = Report(skiff::cli::Run(args.common, args.run));
+  });
 }
 
 void AddImages(CLI::App& app, Arguments& args) {
-  const char* const help = "The cluster's; $SKIFF_DATA_DIR or /var/lib/skiff if none";
+  const char* const help =
+      "Default: $SKIFF_DATA_DIR, that of the running `skiff dev`, /var/lib/skiff";
   CLI::App* image = app.add_subcommand("image", "Images on this machine's nodes");
   image->require_subcommand(1);
   CLI::App* load = image->add_subcommand("load", "Load an OCI layout or a docker save archive");
@@ -212,15 +278,76 @@ void AddHost(CLI::App& app, Arguments& args) {
   app.add_subcommand("check", "What this host's kernel and rights allow")->callback([&args] {
     args.result = Report(skiff::cli::Check());
   });
-  app.add_subcommand("version", "Print the version")->callback([] {
-    std::cout << "skiff " << SKIFF_VERSION << " (Kubernetes v1.35 API)\n";
-  });
+  CLI::App* version = app.add_subcommand("version", "Print the version");
+  version->add_flag("--client")->description("Accepted as in kubectl; no server is asked");
+  version->callback([] { std::cout << kVersionLine << "\n"; });
+  app.set_version_flag("--version", kVersionLine, "Print the version");
+  // Parse() turns `help COMMAND` into `COMMAND --help`. This entry lists it.
+  app.add_subcommand("help", "Print the help of a command: help get");
+}
+
+// Shows the default of each option that has one.
+void ShowDefaults(CLI::App* command) {
+  for (CLI::Option* option : command->get_options()) {
+    if (option->get_items_expected_max() == 1) option->capture_default_str();
+  }
+  for (CLI::App* child : command->get_subcommands({})) ShowDefaults(child);
+}
+
+skiff::cli::OptionLookup OptionsOfCommand(const CLI::App* command) {
+  return [command](const std::string& name) -> std::optional<skiff::cli::OptionFacts> {
+    const CLI::Option* option = command->get_option_no_throw(name);
+    if (option == nullptr) return std::nullopt;
+    const std::vector<std::string>& names = option->get_lnames();
+    return skiff::cli::OptionFacts{names.empty() ? "" : names[0],
+                                   option->get_items_expected_max() > 0};
+  };
+}
+
+int Parse(CLI::App& app, Arguments& args, std::vector<std::string> words) {
+  skiff::cli::MoveCommandFirst(OptionsOfCommand(app.get_subcommand("get")), &words);
+  if (words.empty()) {
+    std::cerr << app.help();
+    return static_cast<int>(CLI::ExitCodes::RequiredError);
+  }
+  if (words[0] == "help") {
+    words.erase(words.begin());
+    words.emplace_back("--help");
+  }
+  CLI::App* command = &app;
+  std::string path = "skiff";
+  for (const std::string& word : words) {
+    if (word.starts_with('-') || command->get_subcommands({}).empty()) break;
+    const auto named =
+        command->get_subcommands([&](CLI::App* one) { return one->check_name(word); });
+    if (named.empty()) {
+      std::cerr << "error: unknown command \"" << word << "\" for \"" << path << "\"; `" << path
+                << " --help` lists the commands\n";
+      return static_cast<int>(CLI::ExitCodes::RequiredError);
+    }
+    command = named[0];
+    path += " " + word;
+  }
+  // CLI11 would split a word in brackets, such as the shell command "[ -f a ]", at its commas.
+  if (const auto dashes = std::find(words.begin(), words.end(), "--");
+      path == "skiff run" && dashes != words.end()) {
+    args.after_dashes.assign(dashes + 1, words.end());
+    words.erase(dashes, words.end());
+  }
+  words = skiff::cli::NormalizeOptions(OptionsOfCommand(command), words);
+  std::reverse(words.begin(), words.end());  // CLI11 takes them from the back.
+  try {
+    app.parse(words);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error);
+  }
+  return args.result;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app{"Skiff: Kubernetes as a library, and this program around it."};
+  CLI::App app{"Skiff: Kubernetes as a library, and this program around it.", "skiff"};
   app.require_subcommand(1);
   Arguments args;
   AddDev(app, args);
@@ -232,6 +359,6 @@ int main(int argc, char** argv) {
   AddImages(app, args);
   AddConvert(app, args);
   AddHost(app, args);
-  CLI11_PARSE(app, argc, argv);
-  return args.result;
+  ShowDefaults(&app);
+  return Parse(app, args, {argv + 1, argv + argc});
 }

@@ -1,2 +1,2 @@
-# What the program prints, where no cluster is needed for it.
+# What the program prints, alone and at a cluster of simulated pods.
 skiff_script_tests(cli)

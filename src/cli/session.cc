@@ -1,0 +1,172 @@
+#include "cli/session.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "api/resource.h"
+#include "base/status.h"
+#include "cli/running_cluster.h"
+#include "cluster/kind_name.h"
+
+namespace skiff::cli {
+namespace {
+
+ResourceType BuiltInType(const api::ResourceInfo& info) {
+  ResourceType out;
+  out.group = std::string(info.group);
+  out.version = std::string(info.version);
+  out.plural = std::string(info.resource);
+  out.singular = std::string(info.singular);
+  out.kind = std::string(info.kind);
+  out.namespaced = info.namespaced;
+  for (const absl::string_view name : info.categories) out.categories.emplace_back(name);
+  out.schema = info.prototype->GetDescriptor();
+  return out;
+}
+
+std::vector<std::string> TextsOf(const api::JsonValue& list) {
+  std::vector<std::string> out;
+  for (const api::JsonValue& item : list.items()) out.push_back(item.text());
+  return out;
+}
+
+bool TypeHasName(const ResourceType& type, const std::string& lower) {
+  const std::pair<std::string, std::string> parts = absl::StrSplit(lower, absl::MaxSplits('.', 1));
+  const auto& [name, group] = parts;
+  return (name == type.plural || name == type.singular || absl::EqualsIgnoreCase(name, type.kind) ||
+          absl::c_linear_search(type.short_names, name)) &&
+         (absl::StartsWith(type.group + ".", group + ".") || group.empty() ||
+          group == absl::StrCat(type.version, ".", type.group));
+}
+
+}  // namespace
+
+std::string ResourceType::ApiVersion() const {
+  return group.empty() ? version : absl::StrCat(group, "/", version);
+}
+
+std::string ResourceType::Label(const std::string& name) const {
+  return absl::StrCat(singular, group.empty() ? "" : ".", group, "/", name);
+}
+
+std::string ResourceType::Path(const std::string& name_space, const std::string& name) const {
+  std::string out = absl::StrCat(group.empty() ? "/api/" : "/apis/", ApiVersion());
+  if (namespaced && !name_space.empty()) absl::StrAppend(&out, "/namespaces/", Escape(name_space));
+  absl::StrAppend(&out, "/", plural);
+  if (!name.empty()) absl::StrAppend(&out, "/", Escape(name));
+  return out;
+}
+
+absl::StatusOr<Session> Session::Open(const Common& common) {
+  SKIFF_ASSIGN_OR_RETURN(absl::Duration timeout,
+                         ParseDurationFlag("--request-timeout", common.request_timeout));
+  if (timeout <= absl::ZeroDuration()) timeout = absl::InfiniteDuration();
+  SKIFF_ASSIGN_OR_RETURN(const client::RestConfig config, FindCluster(common.kubeconfig));
+  SKIFF_ASSIGN_OR_RETURN(ApiClient connection, ApiClient::FromConfig(config, timeout));
+  Session out(std::move(connection));
+  out.name_space_ = config.name_space;
+  out.namespace_is_explicit_ = !common.kubeconfig.name_space.empty();
+  return out;
+}
+
+absl::StatusOr<std::vector<ResourceType>> Session::Discover(const std::string& api_version) {
+  const std::pair<std::string, std::string> parts = absl::StrSplit(api_version, '/');
+  std::vector<ResourceType> out;
+  if (parts.second.empty()) return out;
+  const auto list =
+      client_.GetJson(absl::StrCat("/apis/", Escape(parts.first), "/", Escape(parts.second)));
+  if (absl::IsNotFound(list.status())) return out;
+  SKIFF_RETURN_IF_ERROR(list.status());
+  for (const api::JsonValue& resource : MemberOf(*list, "resources").items()) {
+    if (absl::StrContains(resource.TextOf("name"), '/')) continue;  // A subresource.
+    ResourceType& type = out.emplace_back();
+    type.group = parts.first;
+    type.version = parts.second;
+    type.plural = resource.TextOf("name");
+    type.kind = resource.TextOf("kind");
+    type.singular = resource.TextOf("singularName");
+    if (type.singular.empty()) type.singular = absl::AsciiStrToLower(type.kind);
+    type.namespaced = MemberOf(resource, "namespaced").boolean();
+    type.short_names = TextsOf(MemberOf(resource, "shortNames"));
+    type.categories = TextsOf(MemberOf(resource, "categories"));
+  }
+  return out;
+}
+
+absl::StatusOr<std::vector<ResourceType>> Session::DiscoverExtensions() {
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue groups, client_.GetJson("/apis"));
+  std::set<std::string> seen;
+  for (const api::ResourceInfo& info : api::Resources()) seen.insert(info.api_version());
+  std::vector<ResourceType> out;
+  for (const api::JsonValue& group : MemberOf(groups, "groups").items()) {
+    std::vector<api::JsonValue> versions = MemberOf(group, "versions").items();
+    versions.insert(versions.begin(), MemberOf(group, "preferredVersion"));
+    for (const api::JsonValue& version : versions) {
+      if (!seen.insert(version.TextOf("groupVersion")).second) continue;
+      // An aggregated API that is down must not hide the others.
+      const auto types = Discover(version.TextOf("groupVersion"));
+      if (types.ok()) out.insert(out.end(), types->begin(), types->end());
+    }
+  }
+  return out;
+}
+
+absl::StatusOr<std::vector<ResourceType>> Session::Resolve(const std::string& written) {
+  const absl::StatusOr<const api::ResourceInfo*> known = cluster::ResolveKind(written);
+  if (known.ok()) return std::vector<ResourceType>{BuiltInType(**known)};
+  const std::string lower = absl::AsciiStrToLower(written);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<ResourceType> extensions, DiscoverExtensions());
+  for (const ResourceType& type : extensions) {
+    if (TypeHasName(type, lower)) return std::vector<ResourceType>{type};
+  }
+  std::vector<ResourceType> category;
+  std::set<std::pair<std::string, std::string>> seen;
+  const auto consider = [&](const ResourceType& type) {
+    if (absl::c_linear_search(type.categories, lower) &&
+        seen.emplace(type.group, type.plural).second) {
+      category.push_back(type);
+    }
+  };
+  for (const api::ResourceInfo& info : api::Resources()) consider(BuiltInType(info));
+  absl::c_for_each(extensions, consider);
+  if (category.empty()) return known.status();
+  return category;
+}
+
+absl::StatusOr<ResourceType> Session::ResolveKind(const std::string& api_version,
+                                                  const std::string& kind) {
+  if (const api::ResourceInfo* known = api::FindKind(api_version, kind)) return BuiltInType(*known);
+  const auto matches = [&](const ResourceType& type) {
+    return type.kind == kind && type.ApiVersion() == api_version;
+  };
+  auto found = absl::c_find_if(discovered_, matches);
+  if (found != discovered_.end()) return *found;
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<ResourceType> types, Discover(api_version));
+  discovered_.insert(discovered_.end(), types.begin(), types.end());
+  found = absl::c_find_if(discovered_, matches);
+  if (found != discovered_.end()) return *found;
+  return absl::NotFoundError(
+      absl::StrCat("no matches for kind \"", kind, "\" in version \"", api_version, "\""));
+}
+
+absl::StatusOr<absl::Duration> ParseDurationFlag(absl::string_view flag, const std::string& text) {
+  const bool bare = text.find_first_not_of("-.0123456789") == std::string::npos;
+  absl::Duration out;
+  if (absl::ParseDuration(bare ? text + "s" : text, &out)) return out;
+  return absl::InvalidArgumentError(absl::StrCat(
+      flag, ": \"", text, "\" is not a duration; write seconds, or units as in 90s, 5m or 1h30m"));
+}
+
+const api::JsonValue& MemberOf(const api::JsonValue& object, absl::string_view name) {
+  static const api::JsonValue kAbsent;
+  const api::JsonValue* found = object.Find(name);
+  return found == nullptr ? kAbsent : *found;
+}
+
+}  // namespace skiff::cli
