@@ -84,6 +84,22 @@ void skiff_options_set_listen(skiff_options* options, const char* address) {
   if (options != nullptr) Set(options, &options->options.listen, address, "");
 }
 
+void skiff_options_set_cluster_cidr(skiff_options* options, const char* cidr) {
+  if (options != nullptr) Set(options, &options->options.cluster_cidr, cidr, "");
+}
+
+void skiff_options_set_service_cidr(skiff_options* options, const char* cidr) {
+  if (options != nullptr) Set(options, &options->options.service_cidr, cidr, "");
+}
+
+void skiff_options_set_service_node_port_range(skiff_options* options, const char* range) {
+  if (options != nullptr) Set(options, &options->options.service_node_port_range, range, "");
+}
+
+void skiff_options_set_cluster_domain(skiff_options* options, const char* domain) {
+  if (options != nullptr) Set(options, &options->options.cluster_domain, domain, "");
+}
+
 void skiff_options_set_verbosity(skiff_options* options, int verbosity) {
   if (options == nullptr) return;
   options->options.verbosity = static_cast<skiff::LogVerbosity>(std::clamp(verbosity, 0, 4));

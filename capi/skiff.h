@@ -158,6 +158,17 @@ SKIFF_API void skiff_options_set_member(skiff_options* options, const char* name
                                         const char* listen, const char* advertise,
                                         const char* token);
 
+/* The network settings, which are fixed when the cluster is created: the IPv4 range of pod
+ * addresses (/8 to /24; default: a free 10.N.0.0/16), the IPv4 range of ClusterIPs (/8 to /28;
+ * default "10.96.0.0/16"), the node ports (default "30000-32767") and the DNS domain (default
+ * "cluster.local"). The string is copied. NULL or "": the value stored in the data directory, or
+ * the default. skiff_cluster_open returns INVALID for a malformed value, and CONFLICT for one that
+ * differs from the stored value. */
+SKIFF_API void skiff_options_set_cluster_cidr(skiff_options* options, const char* cidr);
+SKIFF_API void skiff_options_set_service_cidr(skiff_options* options, const char* cidr);
+SKIFF_API void skiff_options_set_service_node_port_range(skiff_options* options, const char* range);
+SKIFF_API void skiff_options_set_cluster_domain(skiff_options* options, const char* domain);
+
 /* Frees *options and sets it to NULL. NULL and *NULL are ignored. */
 SKIFF_API void skiff_options_free(skiff_options** options);
 

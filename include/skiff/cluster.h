@@ -95,6 +95,17 @@ struct ClusterOptions {
   // serviceaccount-token-controller, statefulset-controller, system-objects-controller,
   // volumeattributesclass-protection-controller.
   std::set<std::string> controllers_off;
+
+  // The network settings are fixed when the cluster is created. An empty string means the stored
+  // value, or the default in a new cluster; a value that differs from the stored one is refused.
+  // The IPv4 range of pod addresses, /8 to /24. Default: a free range 10.N.0.0/16.
+  std::string cluster_cidr;
+  // The IPv4 range of ClusterIPs, /8 to /28. Default: 10.96.0.0/16.
+  std::string service_cidr;
+  // The range of node ports, "FIRST-LAST". Default: 30000-32767.
+  std::string service_node_port_range;
+  // The DNS domain of Services and pods. Default: cluster.local.
+  std::string cluster_domain;
 };
 
 struct WatchEvent {

@@ -83,12 +83,12 @@ void DescribeApiPort(Port* port) {
   port->set_protocol("TCP");
 }
 
-MessagePtr KubernetesService() {
+MessagePtr KubernetesService(const std::string& ip) {
   auto out = NamedKubernetes<corev1::Service>();
   auto& labels = *out->mutable_metadata()->mutable_labels();
   labels["component"] = "apiserver";
   labels["provider"] = "kubernetes";
-  out->mutable_spec()->set_cluster_ip(kApiServiceIp);
+  out->mutable_spec()->set_cluster_ip(ip);
   corev1::ServicePort* port = out->mutable_spec()->add_ports();
   DescribeApiPort(port);
   port->mutable_target_port()->set_type(0);
@@ -97,30 +97,33 @@ MessagePtr KubernetesService() {
 }
 
 // Every node has the API at its service's address: there is no other that pods could use.
-MessagePtr KubernetesEndpoints() {
+MessagePtr KubernetesEndpoints(const std::string& ip) {
   auto out = NamedKubernetes<corev1::Endpoints>();
   (*out->mutable_metadata()->mutable_labels())["endpointslice.kubernetes.io/skip-mirror"] = "true";
   corev1::EndpointSubset* subset = out->add_subsets();
-  subset->add_addresses()->set_ip(kApiServiceIp);
+  subset->add_addresses()->set_ip(ip);
   DescribeApiPort(subset->add_ports());
   return out;
 }
 
-MessagePtr KubernetesSlice() {
+MessagePtr KubernetesSlice(const std::string& ip) {
   auto out = NamedKubernetes<discoveryv1::EndpointSlice>();
   (*out->mutable_metadata()->mutable_labels())["kubernetes.io/service-name"] = "kubernetes";
   out->set_address_type("IPv4");
   discoveryv1::Endpoint* endpoint = out->add_endpoints();
-  endpoint->add_addresses(kApiServiceIp);
+  endpoint->add_addresses(ip);
   endpoint->mutable_conditions()->set_ready(true);
   DescribeApiPort(out->add_ports());
   return out;
 }
 
-MessagePtr ServiceNetwork() {
+MessagePtr ServiceNetwork(const ClusterNetwork& network) {
   auto out = std::make_unique<networkingv1::ServiceCIDR>();
   out->mutable_metadata()->set_name("kubernetes");
-  out->mutable_spec()->add_cidrs(kServiceNetwork);
+  out->mutable_spec()->add_cidrs(network.service_cidr);
+  if (std::string settings = network.Encode(); !settings.empty()) {
+    (*out->mutable_metadata()->mutable_annotations())[kNetworkAnnotation] = std::move(settings);
+  }
   return out;
 }
 
@@ -130,17 +133,17 @@ void Append(const std::vector<T>& objects,
   for (const T& object : objects) to->push_back(std::make_unique<T>(object));
 }
 
-std::vector<std::unique_ptr<const google::protobuf::Message>> MakeSystemObjects(bool api_in_pods) {
+SystemObjectList MakeSystemObjects(bool api_in_pods, const ClusterNetwork& network) {
   std::vector<std::unique_ptr<const google::protobuf::Message>> out;
   for (const char* name : {"default", "kube-system", "kube-public", "kube-node-lease"}) {
     out.push_back(Namespace(name));
   }
   for (const char* name : {"linux", "process", "fake"}) out.push_back(RuntimeClass(name));
-  out.push_back(ServiceNetwork());
-  out.push_back(KubernetesService());
+  out.push_back(ServiceNetwork(network));
+  out.push_back(KubernetesService(network.ApiServiceIp()));
   if (api_in_pods) {
-    out.push_back(KubernetesEndpoints());
-    out.push_back(KubernetesSlice());
+    out.push_back(KubernetesEndpoints(network.ApiServiceIp()));
+    out.push_back(KubernetesSlice(network.ApiServiceIp()));
   }
   Append(SystemPriorityClasses(), &out);
   Append(MandatoryPriorityLevels(), &out);
@@ -151,14 +154,18 @@ std::vector<std::unique_ptr<const google::protobuf::Message>> MakeSystemObjects(
 
 }  // namespace
 
-const std::vector<std::unique_ptr<const google::protobuf::Message>>& SystemObjects(
-    bool api_in_pods) {
-  using Objects = std::vector<std::unique_ptr<const google::protobuf::Message>>;
+std::shared_ptr<const SystemObjectList> SystemObjects(bool api_in_pods,
+                                                      const ClusterNetwork& network) {
+  using Objects = std::shared_ptr<const SystemObjectList>;
+  const auto make = [&] {
+    return std::make_shared<const SystemObjectList>(MakeSystemObjects(api_in_pods, network));
+  };
+  if (network != ClusterNetwork()) return make();
   if (api_in_pods) {
-    static const Objects& with_api = *new Objects(MakeSystemObjects(true));
+    static const Objects& with_api = *new Objects(make());
     return with_api;
   }
-  static const Objects& without = *new Objects(MakeSystemObjects(false));
+  static const Objects& without = *new Objects(make());
   return without;
 }
 

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "api/cluster_network.h"
 #include "api/object.h"
 #include "api/types.h"
 #include "k8s.io/api/flowcontrol/v1/generated.pb.h"
@@ -17,16 +19,13 @@ namespace skiff::api {
 // What every cluster has: its namespaces, the service `kubernetes`, the runtime classes, the
 // classes and levels below, the default roles. In the order in which it can be made. `api_in_pods`:
 // whether pods can reach the API at its service's address. Made once: a program may open many
-// clusters.
-const std::vector<std::unique_ptr<const google::protobuf::Message>>& SystemObjects(
-    bool api_in_pods);
+// clusters. The objects of a network other than the default are made by each call.
+using SystemObjectList = std::vector<std::unique_ptr<const google::protobuf::Message>>;
+std::shared_ptr<const SystemObjectList> SystemObjects(bool api_in_pods,
+                                                      const ClusterNetwork& network);
 
-// Where pods find the API: the address of the service `kubernetes`, and its port.
-inline constexpr char kApiServiceIp[] = "10.96.0.1";
+// Where pods find the API: the port of the service `kubernetes`.
 inline constexpr uint16_t kApiServicePort = 443;
-
-// The network that services get their addresses from. There may be more (ServiceCIDR).
-inline constexpr char kServiceNetwork[] = "10.96.0.0/16";
 
 // The account that pods of that namespace run as, unless they say otherwise.
 inline constexpr char kDefaultAccountName[] = "default";

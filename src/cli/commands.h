@@ -24,6 +24,10 @@ struct DevOptions {
   std::string kubeconfig;  // Where to write it; empty: ~/.kube/skiff.
   std::string runtime = "linux";
   bool verbose = false;
+  std::string cluster_cidr;
+  std::string service_cidr;
+  std::string service_node_port_range;
+  std::string cluster_domain;
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);

@@ -41,6 +41,10 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.nodes = options.nodes;
   out.listen = options.listen;
   out.token_auth_file = options.token_auth_file;
+  out.cluster_cidr = options.cluster_cidr;
+  out.service_cidr = options.service_cidr;
+  out.service_node_port_range = options.service_node_port_range;
+  out.cluster_domain = options.cluster_domain;
   out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
   return out;
 }

@@ -85,6 +85,14 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "The kubeconfig to add the context `skiff` to; default: ~/.kube/skiff");
   command->add_option("--runtime", options->runtime,
                       "linux, process or fake: for pods that name none");
+  command->add_option("--cluster-cidr", options->cluster_cidr,
+                      "IPv4 range of pod addresses (a free 10.N.0.0/16)");
+  command->add_option("--service-cidr", options->service_cidr,
+                      "IPv4 range of ClusterIPs (10.96.0.0/16)");
+  command->add_option("--service-node-port-range", options->service_node_port_range,
+                      "Range of node ports (30000-32767)");
+  command->add_option("--cluster-domain", options->cluster_domain,
+                      "DNS domain of Services and pods (cluster.local)");
   command->add_flag("-v,--verbose", options->verbose, "Say more on standard error");
 }
 

@@ -9,7 +9,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "api/system_objects.h"
 #include "apiserver/auth/authenticator.h"
 #include "apiserver/auth/user.h"
 #include "base/status.h"
@@ -39,15 +38,15 @@ void AddOwnAddresses(std::set<std::string>* names) {
   freeifaddrs(list);
 }
 
-std::vector<std::string> ServerNames(const std::string& host) {
+std::vector<std::string> ServerNames(const std::string& host, const api::ClusterNetwork& network) {
   std::set<std::string> names = {"localhost",
                                  "127.0.0.1",
                                  "::1",
-                                 api::kApiServiceIp,
+                                 network.ApiServiceIp(),
                                  "kubernetes",
                                  "kubernetes.default",
                                  "kubernetes.default.svc",
-                                 "kubernetes.default.svc.cluster.local"};
+                                 network.ApiServiceName()};
   char own[256] = "";
   if (gethostname(own, sizeof own - 1) == 0 && own[0] != '\0') {
     names.insert(absl::AsciiStrToLower(own));
@@ -110,12 +109,13 @@ absl::StatusOr<apiserver::FrontProxy> MakeFrontProxy(const TlsIdentity& authorit
 }
 
 absl::StatusOr<ApiCertificates> MakeApiCertificates(const TlsIdentity& authority,
-                                                    const std::string& host, absl::Time now) {
+                                                    const std::string& host, absl::Time now,
+                                                    const api::ClusterNetwork& network) {
   ApiCertificates out;
   out.authority_pem = authority.certificate_pem;
   CertificateRequest server;
   server.common_name = "kube-apiserver";
-  server.subject_alt_names = ServerNames(host);
+  server.subject_alt_names = ServerNames(host, network);
   SKIFF_ASSIGN_OR_RETURN(out.server, IssueCertificate(authority, server, now));
   CertificateRequest admin;
   admin.common_name = apiserver::kAdminName;

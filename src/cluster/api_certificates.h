@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "api/cluster_network.h"
 #include "apiserver/aggregation/front_proxy.h"
 #include "base/certificate.h"
 #include "base/jwt.h"
@@ -37,7 +38,8 @@ absl::StatusOr<apiserver::FrontProxy> MakeFrontProxy(const TlsIdentity& authorit
 // For a server that listens on `host`, an IP address; of 0.0.0.0 and [::] it is good for every
 // address that this machine has now.
 absl::StatusOr<ApiCertificates> MakeApiCertificates(const TlsIdentity& authority,
-                                                    const std::string& host, absl::Time now);
+                                                    const std::string& host, absl::Time now,
+                                                    const api::ClusterNetwork& network = {});
 
 // In YAML. `certificates`: null for a server without TLS.
 std::string Kubeconfig(const std::string& url, const ApiCertificates* certificates);

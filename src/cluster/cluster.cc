@@ -32,6 +32,7 @@
 #include "cluster/log_stream.h"
 #include "cluster/member_group.h"
 #include "cluster/members.h"
+#include "cluster/network_settings.h"
 #include "cluster/object_calls.h"
 #include "cluster/objects.h"
 #include "cluster/open_streams.h"
@@ -80,6 +81,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
                            HostedAdmission(options_.extensions.admission, armed));
     SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
     data_dir_ = home_->path();
+    SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
     SKIFF_RETURN_IF_ERROR(MakeLoops());
     SKIFF_RETURN_IF_ERROR(OpenControlPlane(apiserver::DefaultAdmission(std::move(hooks))));
     MakeDrivenClient();
@@ -94,6 +96,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     nodes.home = home_->path();
     nodes.custom_runtimes = options_.extensions.runtimes;
     nodes.api_in_pods = api_in_pods_;
+    nodes.cluster_cidr = network_.cluster_cidr;
+    nodes.service_cidr = network_.service_cidr;
+    nodes.cluster_domain = network_.domain;
     if (virtual_time_ != nullptr) {
       nodes.cpu_millis = 4000;
       nodes.memory_bytes = int64_t{8} << 30;
@@ -306,6 +311,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       MemberGroupOptions group;
       group.count = options_.members;
       group.controllers_off = options_.controllers_off;
+      group.network = network_;
       group.plugins = std::move(plugins);
       SKIFF_ASSIGN_OR_RETURN(group.tokens, MakeTokens());
       SKIFF_ASSIGN_OR_RETURN(group_, MemberGroup::Open(std::move(group), time, sink_, &metrics_));
@@ -320,6 +326,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     plane.faults = &faults_;
     SKIFF_RETURN_IF_ERROR(Meet(&plane));
     plane.controllers_off = options_.controllers_off;
+    plane.network = network_;
     plane.plugins = std::move(plugins);
     SKIFF_ASSIGN_OR_RETURN(plane.tokens, MakeTokens());
     if (!authority_.key_pem.empty()) {
@@ -339,7 +346,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   // Where others may come, or come back, their tokens and certificates follow from what is kept.
   absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> MakeTokens() {
     if (options_.listen.empty() && options_.data_dir.empty()) {
-      return std::make_shared<const apiserver::AccountTokens>();
+      return std::make_shared<const apiserver::AccountTokens>(network_.TokenIssuer());
     }
     SKIFF_ASSIGN_OR_RETURN(authority_, identity_ ? ApiAuthorityOfMembers(identity_->authority)
                                                  : ApiAuthority(home_->path()));
@@ -350,7 +357,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       api_in_pods_ = !where.in_the_clear;
     }
     return std::make_shared<const apiserver::AccountTokens>(
-        std::move(key), api_in_pods_ ? authority_.certificate_pem : "");
+        std::move(key), api_in_pods_ ? authority_.certificate_pem : "", network_.TokenIssuer());
   }
   // What the host's calls go through on a virtual clock; and all that is not of the members' thread
   // where they have one in real time.
@@ -401,6 +408,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     SKIFF_ASSIGN_OR_RETURN(identity_,
                            IdentifyMember(*options_.member, home_->path(), SystemClock().Now(),
                                           Logger(sink_, "members")));
+    identity_->network = network_.Encode();
     plane->meet = [this](Loop* loop) {
       return MeetMembers(*identity_, options_.member->listen, loop->uv(), loops_->pool(),
                          Logger(sink_, "members"), &metrics_);
@@ -534,8 +542,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   // None: it speaks in the clear.
   absl::StatusOr<std::optional<TlsContext>> ApiTls(const ListenAddress& where) {
     if (where.in_the_clear) return std::nullopt;
-    SKIFF_ASSIGN_OR_RETURN(certificates_,
-                           MakeApiCertificates(authority_, where.host, SystemClock().Now()));
+    SKIFF_ASSIGN_OR_RETURN(
+        certificates_, MakeApiCertificates(authority_, where.host, SystemClock().Now(), network_));
     TlsOptions options;
     options.identity = certificates_->server;
     options.authorities_pem = certificates_->authority_pem;
@@ -558,6 +566,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   Metrics metrics_;
   std::unique_ptr<Home> home_;
   std::string data_dir_;  // The path of `home_`, which Close() resets.
+  api::ClusterNetwork network_;
   std::unique_ptr<Loops> loops_;
   VirtualTime* virtual_time_ = nullptr;  // The same; null in real time.
   // Of several members in real time, which share a thread.

@@ -47,6 +47,7 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Open(ControlPlaneOpt
       out->store_.get(), &loops->clock(), loops->NewRng(), std::move(out->options_.plugins),
       loops->NewHttpsClient());
   out->server_->SetTokens(out->options_.tokens);
+  out->server_->SetNetwork(out->options_.network);
   if (out->options_.meet) {
     out->FollowLeadership();
     return out;
@@ -152,7 +153,8 @@ void ControlPlane::StartLoops() {
       options_.controllers_off, options_.tokens->authority_pem(), options_.sign_for_client,
       [server = server_.get()](const auto& user, absl::string_view right) {
         return MayHaveCertificate(*server->authorizer(), user, right);
-      });
+      },
+      controllers::ControllerSettings{.network = options_.network});
   scheduler_events_ = std::make_unique<client::EventRecorder>(
       server_.get(), scheduler_loop_.get(), "kube-scheduler", "default-scheduler");
   scheduler_ = std::make_unique<scheduler::Scheduler>(

@@ -36,6 +36,7 @@ struct ControlPlaneOptions {
       std::make_shared<apiserver::AccountTokens>();
   // With the authority that the API knows its clients by; null: it has none.
   controllers::SignForClient sign_for_client;
+  api::ClusterNetwork network;
 };
 
 class ControlPlane {

@@ -96,6 +96,7 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.memory_bytes = options_.memory_bytes > 0 ? options_.memory_bytes : MachineMemory();
   node.disk_bytes = options_.disk_bytes > 0 ? options_.disk_bytes : DiskOf(options_.home);
   node.default_runtime = DefaultRuntime(options_);
+  node.cluster_domain = options_.cluster_domain;
   if (!IsReal(options_.runtime)) node.pod_cidr = SimulatedSubnet(index);
   return node;
 }
@@ -136,7 +137,9 @@ absl::Status LocalNodes::AddReal(One* one, node::NodeOptions* node, int index,
   bridge.name = absl::StrFormat("s%05xn%d", hash & 0xfffff, index);
   bridge.subnet = absl::StrFormat("10.%d.%d.0/24", pod_network_, index % 256);
   bridge.lease_dir = dir + "/leases";
-  if (options_.api_in_pods) bridge.service_ip = api::kApiServiceIp;
+  if (options_.api_in_pods) {
+    bridge.service_ip = api::ClusterNetwork{.service_cidr = options_.service_cidr}.ApiServiceIp();
+  }
   SKIFF_ASSIGN_OR_RETURN(one->bridge, network::Bridge::Open(bridge));
   node->runtimes["linux"] = one->linux_runtime.get();
   node->runtimes["process"] = one->process_runtime.get();

@@ -36,6 +36,10 @@ struct LocalNodesOptions {
   int64_t disk_bytes = 0;
   std::vector<CustomRuntime> custom_runtimes;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
+  // The validated network settings (api/cluster_network.h).
+  std::string cluster_cidr;  // Empty: the user gave none.
+  std::string service_cidr = "10.96.0.0/16";
+  std::string cluster_domain = "cluster.local";
 };
 
 class LocalNodes final : public client::NodeDirectory {

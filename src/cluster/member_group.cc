@@ -62,6 +62,7 @@ absl::Status MemberGroup::Start(int member, bool stands) {
   options.controllers_off = options_.controllers_off;
   options.plugins = options_.plugins;
   options.tokens = options_.tokens;
+  options.network = options_.network;
   options.storage = one.disk->Open();
   options.faults = &write_faults_;
   options.meet = [this, member, stands](Loop* loop) {

@@ -27,6 +27,7 @@ struct MemberGroupOptions {
   apiserver::AdmissionPlugins plugins = apiserver::DefaultAdmission();
   std::shared_ptr<const apiserver::AccountTokens> tokens =
       std::make_shared<apiserver::AccountTokens>();  // As ControlPlaneOptions has it.
+  api::ClusterNetwork network;
   // Longer than between machines: in virtual time nobody is kept waiting, and each tick of an idle
   // hour has to be lived through.
   absl::Duration tick = absl::Milliseconds(250);

@@ -46,6 +46,7 @@ JsonValue ToJson(const MemberIdentity& member) {
     known.Member(absl::StrCat(id)) = JsonValue::String(note);
   }
   out.Member("known") = std::move(known);
+  if (!member.network.empty()) add("network", member.network);
   if (member.fresh) out.Member("fresh") = JsonValue::Bool(true);
   return out;
 }
@@ -61,6 +62,7 @@ absl::StatusOr<MemberIdentity> FromJson(absl::string_view json) {
   }
   out.name = Text(in, "name");
   out.address = Text(in, "address");
+  out.network = Text(in, "network");
   out.authority = {Text(in, "authority"), Text(in, "authorityKey")};
   out.identity = {Text(in, "certificate"), Text(in, "key")};
   if (!absl::SimpleAtoi(Text(in, "clusterID"), &out.cluster_id) ||
@@ -162,6 +164,7 @@ absl::StatusOr<MemberIdentity> NewMember(const MemberIdentity& host, const std::
   out.name = name;
   out.address = address;
   out.authority = host.authority;
+  out.network = host.network;
   out.known = std::move(known);
   SKIFF_RETURN_IF_ERROR(Certify(&out, now));
   return out;

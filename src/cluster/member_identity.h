@@ -28,6 +28,8 @@ struct MemberIdentity {
   std::map<raft::MemberId, std::string> known;
   // Its first start is not over: it may have no store yet.
   bool fresh = false;
+  // The cluster's network settings (api::ClusterNetwork::Encode), which a new member adopts.
+  std::string network;
 
   bool joined() const { return !known.empty(); }
 };

@@ -4,6 +4,7 @@
 #include "base/status.h"
 #include "cluster/home.h"
 #include "cluster/member_identity.h"
+#include "cluster/network_settings.h"
 #include "runtime/host_check.h"
 #include "skiff/cluster.h"
 #include "store/member_note.h"
@@ -36,7 +37,8 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
         "the member's token: a restored cluster is a new one, which its first member does not "
         "join");
   }
-  SKIFF_RETURN_IF_ERROR(store::VerifySnapshot(path).status());  // Before anything is made.
+  // This verifies the snapshot before anything is made.
+  SKIFF_RETURN_IF_ERROR(cluster::RestoreNetwork(path, data_dir));
   if (member) {
     SKIFF_ASSIGN_OR_RETURN(
         identity, cluster::IdentifyMember(*member, data_dir, SystemClock().Now(), Logger()));

@@ -22,12 +22,15 @@
 #include <string>
 
 #include "absl/types/span.h"
+#include "api/cluster_network.h"
 #include "controllers/runner.h"
 
 namespace skiff::controllers {
 
 // Cluster options that controllers need and cannot read from API objects.
-struct ControllerSettings {};
+struct ControllerSettings {
+  api::ClusterNetwork network;
+};
 
 // What a controller's constructor receives. Everything pointed to outlives the controller.
 struct ControllerContext {

@@ -69,7 +69,7 @@ ControllerManager::ControllerManager(client::Client* client, Executor* executor,
   if (!off.contains("serviceaccount-token-controller")) AddTokenSecrets();
   if (!off.contains("serviceaccount-controller")) AddDefaultAccounts();
   if (!off.contains("root-ca-certificate-publisher-controller")) AddAuthorityMaps();
-  if (!off.contains("system-objects-controller")) AddSystemObjects();
+  if (!off.contains("system-objects-controller")) AddSystemObjects(settings_.network);
   if (!off.contains("clusterrole-aggregation-controller")) AddRoleAggregation();
   if (!off.contains("service-cidr-controller")) AddServiceCidrs();
   if (!off.contains("service-ip-address-controller")) AddServiceAddresses();

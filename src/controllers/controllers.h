@@ -95,7 +95,7 @@ class ControllerManager {
   void AddDisruptions();
   void AddQuotas();
   void AddTokenSecrets();
-  void AddSystemObjects();
+  void AddSystemObjects(const api::ClusterNetwork& network);
   void AddRoleAggregation();
   void AddServiceCidrs();
   void AddServiceAddresses();

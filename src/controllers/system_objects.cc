@@ -15,19 +15,21 @@ Plan ReconcileSystemObject(const google::protobuf::Message& wanted, const api::O
   return plan;
 }
 
-void ControllerManager::AddSystemObjects() {
+void ControllerManager::AddSystemObjects(const api::ClusterNetwork& network) {
   // By the resource and the key there: "services|default/kubernetes".
   const auto key_of = [](const api::ResourceInfo& resource, const metav1::ObjectMeta& meta) {
     return absl::StrCat(resource.qualified(), "|", meta.namespace_(), "/", meta.name());
   };
   std::set<const api::ResourceInfo*> resources;
-  for (const auto& object : api::SystemObjects(!authority_pem_.empty())) {
+  // The reconcile function keeps the objects alive.
+  const auto objects = api::SystemObjects(!authority_pem_.empty(), network);
+  for (const auto& object : *objects) {
     const api::ResourceInfo& resource = api::ResourceOfDescriptor(object->GetDescriptor());
     resources.insert(&resource);
     std::string key = key_of(resource, *api::MetaOf(*object));
     system_objects_[std::move(key)] = {&resource, object.get()};
   }
-  Runner* runner = Add("system-objects-controller", [this](const std::string& key) {
+  Runner* runner = Add("system-objects-controller", [this, objects](const std::string& key) {
     const auto& [resource, wanted] = system_objects_.at(key);
     return ReconcileSystemObject(*wanted,
                                  informers_.Of(*resource).Get(key.substr(key.find('|') + 1)));

@@ -195,6 +195,17 @@ absl::StatusOr<SnapshotSummary> VerifySnapshot(const std::string& path) {
   return ReadSnapshot(path, [](absl::string_view, absl::string_view) { return absl::OkStatus(); });
 }
 
+absl::StatusOr<api::ObjectPtr> FindInSnapshot(const std::string& path, absl::string_view key) {
+  api::ObjectPtr found;
+  const auto visit = [&](absl::string_view row_key, absl::string_view row) -> absl::Status {
+    if (row_key != key) return absl::OkStatus();
+    SKIFF_ASSIGN_OR_RETURN(found, DecodeRow(row_key, row));
+    return absl::OkStatus();
+  };
+  SKIFF_RETURN_IF_ERROR(ReadSnapshot(path, visit).status());
+  return found;
+}
+
 absl::StatusOr<SnapshotSummary> RestoreSnapshot(const std::string& path, const std::string& dir,
                                                 raft::MemberId member, const std::string& note) {
   SKIFF_RETURN_IF_ERROR(VerifySnapshot(path).status());

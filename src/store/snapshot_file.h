@@ -39,6 +39,8 @@ absl::StatusOr<SnapshotSummary> SaveOffline(const std::string& dir, const std::s
 // Reads all of it, and every object in it. kDataLoss names the file, the offset and what to do;
 // kNotFound; kInvalidArgument: it is no snapshot; kFailedPrecondition: of another version.
 absl::StatusOr<SnapshotSummary> VerifySnapshot(const std::string& path);
+// Verifies the file like VerifySnapshot, and returns the object with that key, or null.
+absl::StatusOr<api::ObjectPtr> FindInSnapshot(const std::string& path, absl::string_view key);
 // Makes `dir` (which has no store yet: kFailedPrecondition) the store of a cluster whose only
 // member is `member`, with what the file has. What it has is verified first. Until it is whole it
 // is beside `dir` (RestoreInProgress), where another attempt begins anew.

@@ -8,6 +8,10 @@ TEST(NullOptionsAndHandlesAreIgnored) {
   skiff_options_set_nodes(NULL, 1);
   skiff_options_set_runtime(NULL, "x");
   skiff_options_set_listen(NULL, "x");
+  skiff_options_set_cluster_cidr(NULL, "x");
+  skiff_options_set_service_cidr(NULL, "x");
+  skiff_options_set_service_node_port_range(NULL, "x");
+  skiff_options_set_cluster_domain(NULL, "x");
   skiff_options_set_verbosity(NULL, 1);
   skiff_options_free(NULL);
   skiff_error_free(NULL);

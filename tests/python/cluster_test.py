@@ -30,6 +30,10 @@ class OpenAndClose(unittest.TestCase):
                                ({"nodes": 1001}, "option nodes: 1001"),
                                ({"nodes": 2 ** 40}, "option nodes"),
                                ({"nodes": -2 ** 70}, "option nodes"),
+                               ({"cluster_cidr": "x"}, "option cluster_cidr"),
+                               ({"service_cidr": "x"}, "option service_cidr"),
+                               ({"service_node_port_range": "x"}, "option service_node_port_range"),
+                               ({"cluster_domain": "_"}, "option cluster_domain"),
                                ({"listen": "nowhere"}, "nowhere")):
             with self.assertRaisesRegex(skiff.InvalidError, words):
                 skiff.Cluster(**{"runtime": "fake", **options})

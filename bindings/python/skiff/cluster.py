@@ -104,6 +104,10 @@ class Cluster(Members, Harness):
     the control plane, 1 to 7, all in this process: several keep what they store in memory; on a
     virtual clock they need "fake" and cannot listen.
 
+    The network settings are fixed when the cluster is created; None means the stored value or the
+    default.  cluster_cidr: the IPv4 range of pods.  service_cidr: the range of ClusterIPs
+    ("10.96.0.0/16").  service_node_port_range: "30000-32767".  cluster_domain: "cluster.local".
+
     Any thread may call, any number at once; the interpreter's lock is not held meanwhile, and waits
     heed Ctrl-C. A timeout is in seconds, None being for ever; when it has passed, TimeoutError says
     what the object is like instead. Failures are SkiffErrors, one class a code.
@@ -116,7 +120,9 @@ class Cluster(Members, Harness):
                  runtimes: Iterable[extend.Runtime] = (), clock: str = "real",
                  seed: int | None = None, permute_order: bool = False,
                  controllers_off: Iterable[str] = (), member: Member | None = None,
-                 members: int = 1):
+                 members: int = 1, cluster_cidr: str | None = None,
+                 service_cidr: str | None = None, service_node_port_range: str | None = None,
+                 cluster_domain: str | None = None):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -135,6 +141,10 @@ class Cluster(Members, Harness):
         lib.skiff_options_set_nodes(options, numbers[0])
         lib.skiff_options_set_verbosity(options, numbers[1])
         try:
+            lib.skiff_options_set_cluster_cidr(options, _text(cluster_cidr))
+            lib.skiff_options_set_service_cidr(options, _text(service_cidr))
+            lib.skiff_options_set_service_node_port_range(options, _text(service_node_port_range))
+            lib.skiff_options_set_cluster_domain(options, _text(cluster_domain))
             set_member(options, member)
             set_options(options, clock, seed, permute_order, controllers_off, members)
             callbacks = extend.add(options, controllers, admission, runtimes)

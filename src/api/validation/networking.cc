@@ -68,11 +68,11 @@ void CheckPeer(const networkingv1::NetworkPolicyPeer& peer, const Path& path, Er
   }
 }
 
-using Ports = google::protobuf::RepeatedPtrField<networkingv1::NetworkPolicyPort>;
+using PolicyPorts = google::protobuf::RepeatedPtrField<networkingv1::NetworkPolicyPort>;
 using Peers = google::protobuf::RepeatedPtrField<networkingv1::NetworkPolicyPeer>;
 
-void CheckTraffic(const Ports& ports, const Peers& peers, const char* direction, const Path& path,
-                  ErrorList* errors) {
+void CheckTraffic(const PolicyPorts& ports, const Peers& peers, const char* direction,
+                  const Path& path, ErrorList* errors) {
   for (int i = 0; i < ports.size(); ++i) CheckPolicyPort(ports[i], (path / "ports")[i], errors);
   for (int i = 0; i < peers.size(); ++i) CheckPeer(peers[i], (path / direction)[i], errors);
 }

@@ -43,7 +43,7 @@ std::string SecretText(const TokenClaims& claims, const std::string& subject) {
 }
 
 // Members in the order of their names, as Kubernetes has them.
-std::string ClaimsText(const TokenClaims& claims) {
+std::string ClaimsText(const TokenClaims& claims, const std::string& issuer) {
   const std::string subject = ServiceAccountUser(claims.name_space, claims.account.name).name;
   if (claims.expires == absl::InfiniteFuture()) return SecretText(claims, subject);
   std::string out = "{\"aud\":[";
@@ -51,7 +51,7 @@ std::string ClaimsText(const TokenClaims& claims) {
     absl::StrAppend(&out, out.back() == '[' ? "" : ",", JsonString(audience));
   }
   absl::StrAppend(&out, "],\"exp\":", UnixText(claims.expires),
-                  ",\"iat\":", UnixText(claims.issued), ",\"iss\":\"", kTokenIssuer,
+                  ",\"iat\":", UnixText(claims.issued), ",\"iss\":\"", issuer,
                   "\",\"jti\":", JsonString(claims.id),
                   ",\"kubernetes.io\":{\"namespace\":", JsonString(claims.name_space));
   if (claims.node) AddBound("node", *claims.node, &out);
@@ -77,14 +77,14 @@ std::optional<Bound> BoundAt(const JsonValue& object, absl::string_view kind) {
   return Bound{member->TextOf("name"), member->TextOf("uid")};
 }
 
-absl::StatusOr<TokenClaims> ReadClaims(absl::string_view text) {
+absl::StatusOr<TokenClaims> ReadClaims(absl::string_view text, const std::string& issuer) {
   SKIFF_ASSIGN_OR_RETURN(const JsonValue json, JsonValue::Parse(text));
   TokenClaims out;
   if (json.TextOf("iss") == kSecretIssuer) {
     const auto claim = [&json](const char* name) {
       return json.TextOf(absl::StrCat(kSecretClaims, name));
     };
-    out.audiences = {kTokenIssuer};
+    out.audiences = {issuer};
     out.name_space = claim("namespace");
     out.account = {claim("service-account.name"), claim("service-account.uid")};
     out.secret = Bound{claim("secret.name"), ""};
@@ -195,7 +195,7 @@ absl::StatusOr<JwtKey> AccountTokens::Key() const {
 
 absl::StatusOr<std::string> AccountTokens::Issue(const TokenClaims& claims) const {
   SKIFF_ASSIGN_OR_RETURN(const JwtKey key, Key());
-  return key.Sign(ClaimsText(claims));
+  return key.Sign(ClaimsText(claims, issuer_));
 }
 
 absl::StatusOr<std::string> AccountTokens::KeySet() const {
@@ -213,7 +213,7 @@ absl::StatusOr<std::shared_ptr<const AccountTokens::Signed>> AccountTokens::Read
   SKIFF_ASSIGN_OR_RETURN(const JwtKey key, Key());
   const absl::StatusOr<std::string> text = key.Verify(token);
   if (!text.ok()) return absl::UnauthenticatedError(kInvalidToken);
-  SKIFF_ASSIGN_OR_RETURN(TokenClaims claims, ReadClaims(*text));
+  SKIFF_ASSIGN_OR_RETURN(TokenClaims claims, ReadClaims(*text, issuer_));
   UserPtr user = UserOf(claims);
   auto made = std::make_shared<const Signed>(Signed{std::move(claims), std::move(user)});
   MutexLock lock(&mutex_);
@@ -228,7 +228,7 @@ absl::StatusOr<TokenOwner> AccountTokens::Authenticate(absl::string_view token,
   SKIFF_ASSIGN_OR_RETURN(const std::shared_ptr<const Signed> known, Read(token));
   const TokenClaims& claims = known->claims;
   const std::vector<std::string> asking =
-      audiences.empty() ? std::vector<std::string>{kTokenIssuer} : audiences;
+      audiences.empty() ? std::vector<std::string>{issuer_} : audiences;
   TokenOwner out{known->user, {}};
   for (const std::string& audience : claims.audiences) {
     if (std::find(asking.begin(), asking.end(), audience) != asking.end()) {

@@ -22,6 +22,7 @@
 namespace skiff::apiserver {
 
 // Who signs tokens; and the API as their audience: of whoever names none, the one that is meant.
+// This is the issuer in the default cluster domain; see AccountTokens::issuer.
 inline constexpr char kTokenIssuer[] = "https://kubernetes.default.svc.cluster.local";
 
 // How long a token that a pod gets by itself says that it lasts.
@@ -53,11 +54,13 @@ class AccountTokens {
       const api::ResourceInfo& resource, absl::string_view name_space, absl::string_view name)>;
 
   // With a key that it makes itself when it needs one.
-  AccountTokens() = default;
+  explicit AccountTokens(std::string issuer = kTokenIssuer) : issuer_(std::move(issuer)) {}
   // Members of one control plane have the same. `authority_pem`: the certificate by which clients
   // in pods know the API; empty where it is not served with TLS.
-  AccountTokens(JwtKey key, std::string authority_pem)
-      : authority_pem_(std::move(authority_pem)), key_(std::move(key)) {}
+  AccountTokens(JwtKey key, std::string authority_pem, std::string issuer = kTokenIssuer)
+      : issuer_(std::move(issuer)),
+        authority_pem_(std::move(authority_pem)),
+        key_(std::move(key)) {}
 
   absl::StatusOr<std::string> Issue(const TokenClaims& claims) const;
 
@@ -70,6 +73,7 @@ class AccountTokens {
   // The keys by which others verify tokens: a JSON Web Key Set (RFC 7517).
   absl::StatusOr<std::string> KeySet() const;
   const std::string& authority_pem() const { return authority_pem_; }
+  const std::string& issuer() const { return issuer_; }
 
  private:
   // A token with the right signature.
@@ -80,6 +84,7 @@ class AccountTokens {
   absl::StatusOr<JwtKey> Key() const;
   absl::StatusOr<std::shared_ptr<const Signed>> Read(absl::string_view token) const;
 
+  const std::string issuer_;
   const std::string authority_pem_;
   mutable Mutex mutex_;
   mutable std::optional<JwtKey> key_ ABSL_GUARDED_BY(mutex_);

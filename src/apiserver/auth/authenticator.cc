@@ -98,8 +98,8 @@ absl::StatusOr<TokenOwner> Authenticator::FindToken(
   if (found == tokens_.end()) {
     if (accounts_ != nullptr) return accounts_(token, audiences);
   } else if (audiences.empty() ||
-             std::find(audiences.begin(), audiences.end(), kTokenIssuer) != audiences.end()) {
-    return TokenOwner{found->second, {kTokenIssuer}};
+             std::find(audiences.begin(), audiences.end(), audience_) != audiences.end()) {
+    return TokenOwner{found->second, {audience_}};
   }
   return absl::UnauthenticatedError(kInvalidToken);
 }

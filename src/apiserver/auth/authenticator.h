@@ -11,6 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "apiserver/auth/account_tokens.h"
 #include "apiserver/auth/user.h"
 #include "base/tls.h"
 
@@ -33,6 +34,8 @@ class Authenticator {
 
   // Whom it asks about tokens that are not of the file.
   void SetAccounts(Accounts accounts) { accounts_ = std::move(accounts); }
+  // Sets the audience that names this API server.
+  void SetAudience(std::string audience) { audience_ = std::move(audience); }
 
   // `tls`: null for what came in the clear, which only this machine can do: it is the admin's.
   // `authorization`: that header. A certificate counts where there is no token. Anonymous without
@@ -47,6 +50,7 @@ class Authenticator {
  private:
   absl::flat_hash_map<std::string, UserPtr> tokens_;  // By HashOfToken.
   Accounts accounts_;
+  std::string audience_ = kTokenIssuer;
 };
 
 }  // namespace skiff::apiserver

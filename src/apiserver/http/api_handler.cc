@@ -67,6 +67,7 @@ absl::string_view MethodLabel(absl::string_view method) {
 std::shared_ptr<const Access> WithAccounts(const Access& access, Server* server) {
   auto out = std::make_shared<Access>(access);
   out->authorizer = server->WithRoles(access.authorizer);
+  out->authenticator.SetAudience(server->tokens()->issuer());
   out->authenticator.SetAccounts(
       [server](absl::string_view token, const std::vector<std::string>& audiences) {
         return server->OwnerOf(token, audiences);
@@ -258,8 +259,8 @@ void ApiHandler::SendIssuer(const ExchangePtr& exchange) {
     text = server_->tokens()->KeySet();
     if (!text.ok()) return SendError(*exchange, text.status());
   } else {
-    text = absl::StrCat(R"({"issuer":")", kTokenIssuer, R"(","jwks_uri":"https://)", address_,
-                        kKeysPath, R"(","response_types_supported":["id_token"],)",
+    text = absl::StrCat(R"({"issuer":")", server_->tokens()->issuer(), R"(","jwks_uri":"https://)",
+                        address_, kKeysPath, R"(","response_types_supported":["id_token"],)",
                         R"("subject_types_supported":["public"],)",
                         R"("id_token_signing_alg_values_supported":["ES256"]})");
   }

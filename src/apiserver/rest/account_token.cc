@@ -130,8 +130,8 @@ bool MayRead(const Env& env, const metav1::ObjectMeta& secret) {
       .allowed();
 }
 
-bool IsForApiAlone(const authenticationv1::TokenRequestSpec& spec) {
-  return spec.audiences_size() == 1 && spec.audiences(0) == kTokenIssuer;
+bool IsForApiAlone(const authenticationv1::TokenRequestSpec& spec, const std::string& issuer) {
+  return spec.audiences_size() == 1 && spec.audiences(0) == issuer;
 }
 
 }  // namespace
@@ -146,7 +146,7 @@ absl::Status Planner::RequestToken(client::Write&& write) {
   const std::string key = store::Key(*write.resource, write.name_space, write.name);
   SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr account, Current(write, key));
   authenticationv1::TokenRequestSpec* spec = request->mutable_spec();
-  if (spec->audiences().empty()) spec->add_audiences(kTokenIssuer);
+  if (spec->audiences().empty()) spec->add_audiences(env_.tokens->issuer());
   if (!spec->has_expiration_seconds()) spec->set_expiration_seconds(kUsualSeconds);
   meta->set_name(write.name);
   meta->set_namespace_(write.name_space);
@@ -167,7 +167,8 @@ absl::Status Planner::RequestToken(client::Write&& write) {
   const absl::Time ends = env_.now + absl::Seconds(spec->expiration_seconds());
   claims.issued = env_.now;
   claims.expires = ends;
-  if (claims.pod && spec->expiration_seconds() == kPodTokenSeconds && IsForApiAlone(*spec)) {
+  if (claims.pod && spec->expiration_seconds() == kPodTokenSeconds &&
+      IsForApiAlone(*spec, env_.tokens->issuer())) {
     claims.warn_after = ends;
     claims.expires = env_.now + absl::Seconds(kExtendedSeconds);
   }

@@ -1,14 +1,14 @@
 // Server's allocations: cluster IPs and node ports that no service has.
 #include <algorithm>
+#include <optional>
 
+#include "absl/strings/str_cat.h"
 #include "apiserver/rest/server.h"
 #include "apiserver/rest/service_network.h"
 
 namespace skiff::apiserver {
 namespace {
 
-constexpr int32_t kFirstPort = 30000;
-constexpr int32_t kPorts = 2768;
 // Handed out but perhaps not written yet: more than can be on their way at once, and few enough
 // that most of either range stays free for those that come and go.
 constexpr size_t kRemembered = 512;
@@ -17,6 +17,16 @@ template <typename T>
 void Remember(T value, std::deque<T>* recent) {
   recent->push_back(std::move(value));
   if (recent->size() > kRemembered) recent->pop_front();
+}
+
+// In a small range every free value may have been handed out recently. Returns the oldest one that
+// is free again. If a write that claims it is still in flight, the planner detects the conflict.
+template <typename T, typename IsFree>
+std::optional<T> ReuseOldest(std::deque<T>* recent, IsFree is_free) {
+  const auto found = std::find_if(recent->begin(), recent->end(), is_free);
+  if (found == recent->end()) return std::nullopt;
+  std::rotate(found, found + 1, recent->end());
+  return recent->back();
 }
 
 void ForEachService(const store::Snapshot& snapshot,
@@ -37,13 +47,21 @@ absl::StatusOr<std::string> Server::AllocateClusterIp(const store::Snapshot& sna
     if (address) taken.insert(address->ToString());
   });
   MutexLock lock(&mutex_);
-  taken.insert(recent_ips_.begin(), recent_ips_.end());
-  for (const api::IpNetwork& network : ServiceNetworks(snapshot)) {
+  std::set<std::string> unwritten;
+  for (const std::string& ip : recent_ips_) {
+    if (taken.insert(ip).second) unwritten.insert(ip);
+  }
+  for (const api::IpNetwork& network : ServiceNetworks(snapshot, network_.service_cidr)) {
     std::string ip = DrawAddress(snapshot, network, taken, &rng_);
     if (ip.empty()) continue;
     Remember(ip, &recent_ips_);
     return ip;
   }
+  const auto reused = ReuseOldest(&recent_ips_, [&](const std::string& ip) {
+    return unwritten.contains(ip) && !IsReserved(snapshot, ip) &&
+           IsServiceAddress(snapshot, network_.service_cidr, *api::IpAddress::ParseLoosely(ip));
+  });
+  if (reused) return *reused;
   return absl::ResourceExhaustedError(
       "every address for services is taken: add a network to them with a ServiceCIDR");
 }
@@ -55,15 +73,20 @@ absl::StatusOr<int32_t> Server::AllocateNodePort(const store::Snapshot& snapshot
     taken.insert(spec.health_check_node_port());
   });
   MutexLock lock(&mutex_);
-  taken.insert(recent_ports_.begin(), recent_ports_.end());
-  const auto start = static_cast<int32_t>(rng_.Below(kPorts));
-  for (int32_t i = 0; i < kPorts; ++i) {
-    const int32_t port = kFirstPort + (start + i) % kPorts;
-    if (taken.contains(port)) continue;
+  const std::set<int32_t> recent(recent_ports_.begin(), recent_ports_.end());
+  const int32_t count = network_.last_node_port - network_.first_node_port + 1;
+  const auto start = static_cast<int32_t>(rng_.Below(count));
+  for (int32_t i = 0; i < count; ++i) {
+    const int32_t port = network_.first_node_port + (start + i) % count;
+    if (taken.contains(port) || recent.contains(port)) continue;
     Remember(port, &recent_ports_);
     return port;
   }
-  return absl::ResourceExhaustedError("every node port of 30000-32767 is taken");
+  const auto reused =
+      ReuseOldest(&recent_ports_, [&](int32_t port) { return !taken.contains(port); });
+  if (reused) return *reused;
+  return absl::ResourceExhaustedError(
+      absl::StrCat("every node port of ", network_.NodePortRange(), " is taken"));
 }
 
 }  // namespace skiff::apiserver

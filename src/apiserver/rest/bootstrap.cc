@@ -35,7 +35,8 @@ std::vector<client::Write> Server::MissingSystemObjects() const {
       writes.push_back(client::Write::Update(std::move(role)));
     }
   };
-  for (const auto& object : api::SystemObjects(!tokens()->authority_pem().empty())) want(*object);
+  const auto objects = api::SystemObjects(!tokens()->authority_pem().empty(), network_);
+  for (const auto& object : *objects) want(*object);
   for (const auto& service : api::BuiltInApiServices()) want(service);
   return writes;
 }

@@ -172,6 +172,7 @@ Env Server::MakeEnv() {
   env.now = clock_->Now();
   env.plugins = &plugins_;
   env.catalogue = &catalogue_;
+  env.network = &network_;
   env.authorizer = authorizer_.load();
   env.tokens = tokens_.load();
   env.new_uid = [this] { return NewUid(); };

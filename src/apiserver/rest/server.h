@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "api/cluster_network.h"
 #include "apiserver/admission/webhook_calls.h"
 #include "apiserver/aggregation/aggregated_api.h"
 #include "apiserver/auth/role_authorizer.h"
@@ -252,6 +253,10 @@ class Server final : public client::Client {
   }
   std::shared_ptr<const AggregatedApis> aggregated() const { return aggregated_.load(); }
 
+  // Sets the Service range and the node port range. Call before Bootstrap and any request.
+  void SetNetwork(api::ClusterNetwork network) { network_ = std::move(network); }
+  const api::ClusterNetwork& network() const { return network_; }
+
   // Who signs the tokens of service accounts; until then one with a key of its own, whom no other
   // server knows.
   void SetTokens(std::shared_ptr<const AccountTokens> tokens) { tokens_.store(std::move(tokens)); }
@@ -335,6 +340,7 @@ class Server final : public client::Client {
   const Clock* const clock_;
   const AdmissionPlugins plugins_;
   const CustomCatalogue catalogue_;
+  api::ClusterNetwork network_;
   SharedSlot<Authorizer> authorizer_;
   SharedSlot<AccountTokens> tokens_;
   SharedSlot<AggregatedApis> aggregated_;

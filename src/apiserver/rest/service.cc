@@ -33,9 +33,24 @@ bool WantsNodePorts(const corev1::ServiceSpec& spec) {
 
 // Ports of one number, as DNS has them over TCP and UDP, get one port of the nodes if the service
 // is new.
+// Allocates a node port that the Service does not use yet. The allocator offers the free ports in
+// turn, but does not know the ports of a Service that is still being prepared.
+absl::StatusOr<int32_t> AllocateUnusedNodePort(const Env& env, const corev1::ServiceSpec& spec) {
+  for (int tries = 0; tries <= spec.ports_size() + 1; ++tries) {
+    SKIFF_ASSIGN_OR_RETURN(const int32_t number, env.allocate_node_port());
+    const auto has_it = [&](const corev1::ServicePort& port) { return port.node_port() == number; };
+    if (number != spec.health_check_node_port() &&
+        std::none_of(spec.ports().begin(), spec.ports().end(), has_it)) {
+      return number;
+    }
+  }
+  return absl::ResourceExhaustedError(
+      absl::StrCat("every node port of ", env.network->NodePortRange(), " is taken"));
+}
+
 absl::Status AssignNodePorts(const Env& env, bool is_new, corev1::ServiceSpec* spec) {
   if (WantsHealthPort(*spec) && spec->health_check_node_port() == 0) {
-    SKIFF_ASSIGN_OR_RETURN(const int32_t number, env.allocate_node_port());
+    SKIFF_ASSIGN_OR_RETURN(const int32_t number, AllocateUnusedNodePort(env, *spec));
     spec->set_health_check_node_port(number);
   }
   if (!WantsNodePorts(*spec)) return absl::OkStatus();
@@ -47,7 +62,7 @@ absl::Status AssignNodePorts(const Env& env, bool is_new, corev1::ServiceSpec* s
     if (port.node_port() != 0) continue;
     int32_t& number = given[port.port()];
     if (number == 0 || !is_new) {
-      SKIFF_ASSIGN_OR_RETURN(number, env.allocate_node_port());
+      SKIFF_ASSIGN_OR_RETURN(number, AllocateUnusedNodePort(env, *spec));
     }
     port.set_node_port(number);
   }
@@ -265,17 +280,19 @@ absl::Status CheckServiceClaims(const Env& env, const corev1::Service& service,
   });
   const std::string address = AddressOf(spec) == AddressOf(had) ? "" : AddressOf(spec);
   const bool is_new = !address.empty();
-  if (is_new && !IsServiceAddress(*env.snapshot, *api::IpAddress::ParseLoosely(address))) {
+  if (is_new && !IsServiceAddress(*env.snapshot, env.network->service_cidr,
+                                  *api::IpAddress::ParseLoosely(address))) {
     errors.push_back(
         AddressError(address, "the provided network does not match the current range"));
   } else if (is_new && IsReserved(*env.snapshot, address)) {
     errors.push_back(AddressError(address, "provided IP is already allocated"));
   }
   for (const auto& [field, port] : ports) {
-    if (port < 30000 || port > 32767) {
+    if (port < env.network->first_node_port || port > env.network->last_node_port) {
       errors.push_back(PortError(field, port,
                                  "provided port is not in the valid range. The range of valid "
-                                 "ports is 30000-32767"));
+                                 "ports is " +
+                                     env.network->NodePortRange()));
     }
   }
   if (!is_new && ports.empty()) return absl::OkStatus();

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "api/system_objects.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 
 namespace skiff::apiserver {
@@ -22,7 +21,8 @@ uint64_t HostsEnd(const api::IpNetwork& network) {
 
 }  // namespace
 
-std::vector<api::IpNetwork> ServiceNetworks(const store::Snapshot& snapshot) {
+std::vector<api::IpNetwork> ServiceNetworks(const store::Snapshot& snapshot,
+                                            const std::string& initial) {
   std::vector<api::IpNetwork> out;
   bool is_told = false;
   const auto add = [&out](const std::string& text) {
@@ -33,17 +33,18 @@ std::vector<api::IpNetwork> ServiceNetworks(const store::Snapshot& snapshot) {
       store::Prefix(api::ResourceOf<networkingv1::ServiceCIDR>()), "",
       [&](absl::string_view, const api::ObjectPtr& cidr) {
         for (const std::string& text : cidr->As<networkingv1::ServiceCIDR>().spec().cidrs()) {
-          is_told = is_told || text == api::kServiceNetwork;
+          is_told = is_told || text == initial;
           if (!cidr->meta().has_deletion_timestamp()) add(text);
         }
         return true;
       });
-  if (!is_told) add(api::kServiceNetwork);
+  if (!is_told) add(initial);
   return out;
 }
 
-bool IsServiceAddress(const store::Snapshot& snapshot, const api::IpAddress& address) {
-  const std::vector<api::IpNetwork> networks = ServiceNetworks(snapshot);
+bool IsServiceAddress(const store::Snapshot& snapshot, const std::string& initial,
+                      const api::IpAddress& address) {
+  const std::vector<api::IpNetwork> networks = ServiceNetworks(snapshot, initial);
   return std::any_of(networks.begin(), networks.end(), [&](const api::IpNetwork& network) {
     return network.Contains(address) && address.bytes != network.address.bytes &&
            address.bytes != HostOf(network, HostsEnd(network)).bytes;

@@ -14,11 +14,13 @@
 namespace skiff::apiserver {
 
 // Those of the ServiceCIDRs, unless they are to go; before there are any, the one that every
-// cluster has.
-std::vector<api::IpNetwork> ServiceNetworks(const store::Snapshot& snapshot);
+// cluster has, `initial`.
+std::vector<api::IpNetwork> ServiceNetworks(const store::Snapshot& snapshot,
+                                            const std::string& initial);
 
 // Whether it is the address of a host in one of them.
-bool IsServiceAddress(const store::Snapshot& snapshot, const api::IpAddress& address);
+bool IsServiceAddress(const store::Snapshot& snapshot, const std::string& initial,
+                      const api::IpAddress& address);
 
 // Whether an IPAddress keeps it for something that is no service.
 bool IsReserved(const store::Snapshot& snapshot, const std::string& ip);

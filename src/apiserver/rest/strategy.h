@@ -14,6 +14,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "api/cluster_network.h"
 #include "api/object.h"
 #include "api/type_names.h"
 #include "apiserver/admission/admission.h"
@@ -33,6 +34,7 @@ struct Env {
   const store::Snapshot* snapshot = nullptr;
   const AdmissionPlugins* plugins = nullptr;
   const CustomCatalogue* catalogue = nullptr;
+  const api::ClusterNetwork* network = nullptr;
   // The version of a custom resource that is written; null of what every cluster has. Set by the
   // planner.
   CustomVersionPtr custom;

@@ -1,0 +1,107 @@
+#include "cluster/network_settings.h"
+
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "cluster/member_identity.h"
+#include "cluster/members.h"
+#include "cluster/secret_file.h"
+#include "k8s.io/api/networking/v1/generated.pb.h"
+#include "store/snapshot_file.h"
+
+namespace skiff::cluster {
+namespace {
+
+std::string NetworkFile(const std::string& home) { return home + "/network.json"; }
+
+absl::Status StoreNetwork(const api::ClusterNetwork& network, const std::string& home) {
+  const std::string path = NetworkFile(home);
+  const std::string text = network.Encode();
+  if (!text.empty()) return WriteSecretFile(path, text + "\n");
+  if (unlink(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, path);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ClusterNetwork> LoadNetwork(const std::string& home) {
+  const std::string path = NetworkFile(home);
+  const absl::StatusOr<std::string> text = ReadWholeFile(path);
+  if (absl::IsNotFound(text.status())) return api::ClusterNetwork();
+  SKIFF_RETURN_IF_ERROR(text.status());
+  absl::StatusOr<api::ClusterNetwork> network = api::ClusterNetwork::Decode(*text);
+  if (network.ok() && !text->empty()) return network;
+  return absl::DataLossError(
+      absl::StrCat(path, " is damaged: ", network.ok() ? "it is empty" : network.status().message(),
+                   "; put back a copy, or restore a snapshot into a new data directory"));
+}
+
+// Returns the settings of the cluster that a new member joins, or nothing if it starts a cluster.
+absl::StatusOr<std::optional<api::ClusterNetwork>> JoinedNetwork(const ClusterOptions& options,
+                                                                 const std::string& home) {
+  if (!options.member) return std::nullopt;
+  // An interrupted first start has saved the identity already. IdentifyMember reports errors.
+  absl::StatusOr<MemberIdentity> identity = LoadIdentity(home + "/member");
+  if (!identity.ok()) identity = DecodeToken(options.member->token);
+  if (!identity.ok() || !identity->joined()) return std::nullopt;
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network,
+                         api::ClusterNetwork::Decode(identity->network));
+  return network;
+}
+
+absl::StatusOr<api::ClusterNetwork> KeepNetwork(const api::ClusterNetwork& stored,
+                                                const api::NetworkSettings& settings) {
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork wanted, stored.With(settings));
+  const std::array<std::string, 3> rows[] = {
+      {"cluster_cidr", stored.cluster_cidr, wanted.cluster_cidr},
+      {"service_cidr", stored.service_cidr, wanted.service_cidr},
+      {"service_node_port_range", stored.NodePortRange(), wanted.NodePortRange()},
+      {"cluster_domain", stored.domain, wanted.domain}};
+  for (const auto& [option, before, now] : rows) {
+    if (before.empty() || before == now) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "option ", option, ": the cluster was created with ", before, " and cannot change to ", now,
+        "; leave the option out, or create a new cluster in another data directory"));
+  }
+  return wanted;
+}
+
+}  // namespace
+
+absl::StatusOr<api::ClusterNetwork> ResolveNetwork(const ClusterOptions& options,
+                                                   const std::string& home) {
+  const api::NetworkSettings settings = {options.cluster_cidr, options.service_cidr,
+                                         options.service_node_port_range, options.cluster_domain};
+  if (options.data_dir.empty()) return api::ClusterNetwork().With(settings);
+  if (HasStore(home)) {
+    SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork stored, LoadNetwork(home));
+    return KeepNetwork(stored, settings);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::optional<api::ClusterNetwork> joined,
+                         JoinedNetwork(options, home));
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, joined
+                                                          ? KeepNetwork(*joined, settings)
+                                                          : api::ClusterNetwork().With(settings));
+  SKIFF_RETURN_IF_ERROR(StoreNetwork(network, home));
+  return network;
+}
+
+absl::Status RestoreNetwork(const std::string& snapshot_path, const std::string& home) {
+  const std::string key =
+      store::Key(api::ResourceOf<networkingv1::ServiceCIDR>(), "", "kubernetes");
+  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr cidr, store::FindInSnapshot(snapshot_path, key));
+  std::string text;
+  if (cidr != nullptr && cidr->meta().annotations().contains(api::kNetworkAnnotation)) {
+    text = cidr->meta().annotations().at(api::kNetworkAnnotation);
+  }
+  const absl::StatusOr<api::ClusterNetwork> network = api::ClusterNetwork::Decode(text);
+  SKIFF_RETURN_IF_ERROR(Annotate(
+      network.status(), absl::StrCat(snapshot_path, ": annotation ", api::kNetworkAnnotation,
+                                     " of ServiceCIDR kubernetes")));
+  return text.empty() ? absl::OkStatus() : StoreNetwork(*network, home);
+}
+
+}  // namespace skiff::cluster
