@@ -10,6 +10,7 @@ import ssl
 import subprocess
 import tempfile
 import unittest
+import urllib.request
 
 SKIFF = os.environ.get("SKIFF_BINARY", "build/skiff")
 CUSTOM = ["--cluster-cidr", "10.42.0.0/16", "--service-cidr", "172.30.0.16/28",
@@ -95,6 +96,15 @@ class NetworkOptionsTest(unittest.TestCase):
             for name in (API_NAME, "172.30.0.17"):
                 with socket.create_connection(("127.0.0.1", int(api.url.split(":")[2]))) as plain:
                     context.wrap_socket(plain, server_hostname=name).close()
+
+            request = urllib.request.Request(
+                f"{api.url}/.well-known/openid-configuration",
+                headers={"Host": API_NAME, "Authorization": f"Bearer {token}"})
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                                 urllib.request.HTTPSHandler(context=context))
+            with opener.open(request) as response:
+                self.assertEqual(json.load(response)["jwks_uri"],
+                                 f"https://{API_NAME}/openid/v1/jwks")
 
     def test_small_ranges_are_exhausted_and_reused(self):
         with self.running("a", "dev", *CUSTOM) as api:

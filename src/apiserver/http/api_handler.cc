@@ -259,8 +259,13 @@ void ApiHandler::SendIssuer(const ExchangePtr& exchange) {
     text = server_->tokens()->KeySet();
     if (!text.ok()) return SendError(*exchange, text.status());
   } else {
+    // A pod that asks by the issuer's name may not reach the address on which the server listens.
+    const std::string name = server_->network().ApiServiceName();
+    const absl::string_view host = exchange->request().Header("host");
+    const bool in_cluster = host.substr(0, host.find(':')) == name;
     text = absl::StrCat(R"({"issuer":")", server_->tokens()->issuer(), R"(","jwks_uri":"https://)",
-                        address_, kKeysPath, R"(","response_types_supported":["id_token"],)",
+                        in_cluster ? name : address_, kKeysPath,
+                        R"(","response_types_supported":["id_token"],)",
                         R"("subject_types_supported":["public"],)",
                         R"("id_token_signing_alg_values_supported":["ES256"]})");
   }
