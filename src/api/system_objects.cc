@@ -117,6 +117,21 @@ MessagePtr KubernetesSlice(const std::string& ip) {
   return out;
 }
 
+MessagePtr DnsService(const std::string& ip) {
+  auto out = std::make_unique<corev1::Service>();
+  out->mutable_metadata()->set_name(kDnsServiceName);
+  out->mutable_metadata()->set_namespace_(kDnsServiceNamespace);
+  (*out->mutable_metadata()->mutable_labels())["k8s-app"] = kDnsServiceName;
+  out->mutable_spec()->set_cluster_ip(ip);
+  for (const auto& [name, protocol] : {std::pair("dns", "UDP"), std::pair("dns-tcp", "TCP")}) {
+    corev1::ServicePort* port = out->mutable_spec()->add_ports();
+    port->set_name(name);
+    port->set_port(53);
+    port->set_protocol(protocol);
+  }
+  return out;
+}
+
 MessagePtr ServiceNetwork(const ClusterNetwork& network) {
   auto out = std::make_unique<networkingv1::ServiceCIDR>();
   out->mutable_metadata()->set_name("kubernetes");
@@ -145,6 +160,7 @@ SystemObjectList MakeSystemObjects(bool api_in_pods, const ClusterNetwork& netwo
     out.push_back(KubernetesEndpoints(network.ApiServiceIp()));
     out.push_back(KubernetesSlice(network.ApiServiceIp()));
   }
+  out.push_back(DnsService(network.DnsServiceIp()));
   Append(SystemPriorityClasses(), &out);
   Append(MandatoryPriorityLevels(), &out);
   Append(MandatoryFlowSchemas(), &out);
@@ -196,6 +212,14 @@ std::vector<flowcontrolv1::PriorityLevelConfiguration> MandatoryPriorityLevels()
   limited->set_lendable_percent(0);
   limited->mutable_limit_response()->set_type("Reject");
   return {exempt, rest};
+}
+
+corev1::Service* AsDnsService(google::protobuf::Message* object) {
+  if (object->GetDescriptor() != corev1::Service::descriptor()) return nullptr;
+  auto* service = static_cast<corev1::Service*>(object);
+  const metav1::ObjectMeta& meta = service->metadata();
+  return meta.name() == kDnsServiceName && meta.namespace_() == kDnsServiceNamespace ? service
+                                                                                     : nullptr;
 }
 
 corev1::ServiceAccount DefaultAccount(const std::string& name_space) {

@@ -27,6 +27,13 @@ std::shared_ptr<const SystemObjectList> SystemObjects(bool api_in_pods,
 // Where pods find the API: the port of the service `kubernetes`.
 inline constexpr uint16_t kApiServicePort = 443;
 
+// The Service whose ClusterIP is the address of cluster DNS. It has no selector and no endpoints:
+// each node serves that address itself.
+inline constexpr char kDnsServiceNamespace[] = "kube-system";
+inline constexpr char kDnsServiceName[] = "kube-dns";
+// Returns `object` as a Service if it is that Service, and null otherwise.
+corev1::Service* AsDnsService(google::protobuf::Message* object);
+
 // The account that pods of that namespace run as, unless they say otherwise.
 inline constexpr char kDefaultAccountName[] = "default";
 corev1::ServiceAccount DefaultAccount(const std::string& name_space);

@@ -1,10 +1,31 @@
 #include "controllers/system_objects.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "api/system_objects.h"
 #include "controllers/controllers.h"
 
 namespace skiff::controllers {
+namespace {
+
+// Running pods know the previous address of cluster DNS, so the Service gets that one if it is
+// free, otherwise the usual one, otherwise any.
+void ChooseDnsAddress(const client::Informer& services, const std::string& previous,
+                      corev1::Service* dns) {
+  const auto is_free = [&](const std::string& ip) {
+    return std::none_of(services.objects().begin(), services.objects().end(), [&](const auto& one) {
+      return one.second->template As<corev1::Service>().spec().cluster_ip() == ip;
+    });
+  };
+  if (!previous.empty() && previous != "None" && is_free(previous)) {
+    dns->mutable_spec()->set_cluster_ip(previous);
+  } else if (!is_free(dns->spec().cluster_ip())) {
+    dns->mutable_spec()->clear_cluster_ip();
+  }
+}
+
+}  // namespace
 
 Plan ReconcileSystemObject(const google::protobuf::Message& wanted, const api::ObjectPtr& found) {
   Plan plan;
@@ -29,11 +50,26 @@ void ControllerManager::AddSystemObjects(const api::ClusterNetwork& network) {
     std::string key = key_of(resource, *api::MetaOf(*object));
     system_objects_[std::move(key)] = {&resource, object.get()};
   }
-  Runner* runner = Add("system-objects-controller", [this, objects](const std::string& key) {
-    const auto& [resource, wanted] = system_objects_.at(key);
-    return ReconcileSystemObject(*wanted,
-                                 informers_.Of(*resource).Get(key.substr(key.find('|') + 1)));
-  });
+  const auto dns_address = std::make_shared<std::string>();
+  informers_.Of<corev1::Service>().AddHandler(
+      [dns_address](const api::ObjectPtr& before, const api::ObjectPtr&) {
+        if (before != nullptr && before->meta().name() == api::kDnsServiceName &&
+            before->meta().namespace_() == api::kDnsServiceNamespace) {
+          *dns_address = before->As<corev1::Service>().spec().cluster_ip();
+        }
+      });
+  Runner* runner =
+      Add("system-objects-controller", [this, objects, dns_address](const std::string& key) {
+        const auto& [resource, wanted] = system_objects_.at(key);
+        const client::Informer& informer = informers_.Of(*resource);
+        Plan plan = ReconcileSystemObject(*wanted, informer.Get(key.substr(key.find('|') + 1)));
+        for (client::Write& write : plan.writes) {
+          if (auto* dns = api::AsDnsService(write.object.get())) {
+            ChooseDnsAddress(informer, *dns_address, dns);
+          }
+        }
+        return plan;
+      });
   for (const api::ResourceInfo* resource : resources) {
     informers_.Of(*resource).AddHandler(
         [this, runner, resource, key_of](const api::ObjectPtr& before, const api::ObjectPtr& now) {

@@ -508,7 +508,8 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   PodPlaces places;
   const absl::string_view runtime = pod.runtime == nullptr ? "" : pod.runtime->name();
   if (runtime != "fake") places.volumes_dir = VolumesDir(uid);
-  if (runtime == "linux") places.files_dir = VolumesDir(uid) + "/..files";
+  places.on_host = runtime == "process";
+  if (runtime == "linux" || places.on_host) places.files_dir = VolumesDir(uid) + "/..files";
   places.log_dir = absl::StrCat(options_.state_dir, "/logs/", uid);
   places.node_name = options_.name;
   places.pod_ip = pod.ip;
@@ -517,6 +518,8 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   places.node_memory_bytes = options_.memory_bytes;
   places.node_disk_bytes = options_.disk_bytes;
   places.cluster_dns = options_.cluster_dns;
+  if (places.cluster_dns.empty() && !dns_service_ip_.empty())
+    places.cluster_dns = {dns_service_ip_};
   places.cluster_domain = options_.cluster_domain;
   return places;
 }

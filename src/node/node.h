@@ -53,7 +53,7 @@ struct NodeOptions {
   std::string default_runtime = "linux";
   // By the runtime whose pods have addresses of their own.
   std::map<std::string, network::PodNetwork*> networks;
-  // Whom pods with dnsPolicy ClusterFirst ask; empty: there is no cluster DNS, and they ask whom
+  // Whom pods with dnsPolicy ClusterFirst ask; empty: the kube-dns Service, or without it whom
   // the node asks.
   std::vector<std::string> cluster_dns;
   std::string cluster_domain = "cluster.local";
@@ -230,6 +230,8 @@ class Node final : public client::NodeApi {
   void UnfollowVolumes(const std::string& uid);
   void RefreshVolumes(const std::string& uid);
   void FetchServices(const std::string& uid, std::function<void(absl::StatusOr<Variables>)> done);
+  // Reads the address of the kube-dns Service into dns_service_ip_.
+  void FetchClusterDns(const std::string& uid, std::function<void()> then);
   void LaunchContainer(const std::string& uid, const PodPlan& plan, const References& references,
                        Variables services);
   runtime::Runtime* RuntimeFor(const corev1::Pod& pod) const;
@@ -266,6 +268,7 @@ class Node final : public client::NodeApi {
        WorkPool* pool, Logger logger);
 
   const NodeOptions options_;
+  std::string dns_service_ip_;  // The last known ClusterIP of kube-dns.
   client::Client* const client_;
   Executor* const loop_;
   UvExecutor* const uv_loop_;  // The same; null if it is another kind.

@@ -6,6 +6,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/system_objects.h"
 #include "base/status.h"
 #include "node/handlers.h"
 #include "node/node.h"
@@ -279,7 +280,9 @@ void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
                     FetchServices(uid, [this, uid, plan, references = *references](
                                            const absl::StatusOr<Variables>& services) {
                       if (!services.ok()) return Postpone(uid, services.status());
-                      LaunchContainer(uid, plan, references, *services);
+                      FetchClusterDns(uid, [this, uid, plan, references, env = *services] {
+                        LaunchContainer(uid, plan, references, env);
+                      });
                     });
                   });
 }
@@ -320,6 +323,23 @@ void Node::FetchServices(const std::string& uid,
                        found.insert(found.end(), list->items.begin(), list->items.end());
                        done(ServiceVariables(found, name_space, links));
                      });
+               });
+}
+
+void Node::FetchClusterDns(const std::string& uid, std::function<void()> then) {
+  const PodPtr pod = Find(uid);
+  if (pod == nullptr || PlacesOf(uid, *pod).files_dir.empty()) return then();
+  client_->Get(api::ResourceOf<corev1::Service>(), api::kDnsServiceNamespace, api::kDnsServiceName,
+               loop_,
+               [this, alive = alive_, uid,
+                then = std::move(then)](const absl::StatusOr<api::ObjectPtr>& service) {
+                 if (!*alive) return;
+                 // A deleted Service comes back at its last address.
+                 if (absl::IsNotFound(service.status())) return then();
+                 if (!service.ok()) return Postpone(uid, service.status());
+                 const std::string& ip = (*service)->As<corev1::Service>().spec().cluster_ip();
+                 if (!ip.empty() && ip != "None") dns_service_ip_ = ip;
+                 then();
                });
 }
 

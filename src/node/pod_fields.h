@@ -34,6 +34,8 @@ struct PodPlaces {
   Variables service_env;          // {SVC}_SERVICE_HOST and the like.
   std::vector<std::string> cluster_dns;  // Empty: there is none, pods ask whom the node asks.
   std::string cluster_domain = "cluster.local";
+  // The pod runs in the host's file system and network, and gets only a resolv.conf.
+  bool on_host = false;
 };
 
 // $(NAME) becomes the variable's value, the last one of that name; $$ a dollar sign; an unknown

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "api/validation/addresses.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "node/volume_files.h"
@@ -68,14 +69,22 @@ std::string ReadFile(const std::string& path) {
   return out.str();
 }
 
+// 0.0.0.0 and :: also mean the loopback interface.
+bool IsLoopbackNameserver(const std::string& server) {
+  const auto address = api::IpAddress::ParseLoosely(server.substr(0, server.find('%')));
+  if (!address) return false;
+  const std::string text = address->ToString();
+  return absl::StartsWith(text, "127.") || text == "0.0.0.0" || text == "::1" || text == "::";
+}
+
 // The machine's resolvers as pods can reach them: where a resolver listens on the machine's
 // loopback, whom it asks.
-std::string MachineResolvConf() {
-  const std::string text = ReadFile("/etc/resolv.conf");
+std::string MachineResolvConf(bool host_network) {
+  std::string text = ReadFile("/etc/resolv.conf");
+  if (host_network) return text;
   const Dns dns = Parse(text);
   const bool local =
-      std::all_of(dns.nameservers.begin(), dns.nameservers.end(),
-                  [](const std::string& server) { return absl::StartsWith(server, "127."); });
+      std::all_of(dns.nameservers.begin(), dns.nameservers.end(), IsLoopbackNameserver);
   const std::string upstream = local ? ReadFile("/run/systemd/resolve/resolv.conf") : "";
   return upstream.empty() ? text : upstream;
 }
@@ -147,12 +156,19 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
                        (policy == "ClusterFirst" && !pod.spec().host_network());
   Dns dns;
   if (policy != "None") dns = Parse(machine);
+  if (policy != "None" && !pod.spec().host_network() && !places.on_host) {
+    // The pod's loopback is its own. Cluster DNS reaches the host's loopback on its behalf.
+    std::erase_if(dns.nameservers, IsLoopbackNameserver);
+    if (dns.nameservers.empty()) dns.nameservers = places.cluster_dns;
+  }
   if (cluster && !places.cluster_dns.empty()) {
     dns.nameservers = places.cluster_dns;
     const std::string& domain = places.cluster_domain;
     std::vector<std::string> searches = {absl::StrCat(pod.metadata().namespace_(), ".svc.", domain),
                                          absl::StrCat("svc.", domain), domain};
-    for (const std::string& search : dns.searches) AddOnce(&searches, search);
+    for (const std::string& search : dns.searches) {
+      if (search != ".") AddOnce(&searches, search);  // systemd-resolved writes "search .".
+    }
     dns.searches = std::move(searches);
     dns.options = {"ndots:5"};
   }
@@ -190,7 +206,8 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
       {"/etc/hosts", "hosts", HostsFile(pod, places, host ? ReadFile("/etc/hosts") : "")},
       {"/etc/hostname", "hostname",
        absl::StrCat(host ? machine_name : KernelNameOf(pod, places), "\n")},
-      {"/etc/resolv.conf", "resolv.conf", ResolvConf(pod, places, MachineResolvConf())}};
+      {"/etc/resolv.conf", "resolv.conf",
+       ResolvConf(pod, places, MachineResolvConf(host || places.on_host))}};
   for (const File& file : files) {
     const bool taken =
         std::any_of(container.volume_mounts().begin(), container.volume_mounts().end(),
@@ -199,10 +216,11 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
                       return mount.mount_path() == file.target ||
                              (mount.mount_path() == "/etc" && mount.read_only());
                     });
-    if (taken) continue;
+    if (taken || (places.on_host && absl::string_view(file.name) != "resolv.conf")) continue;
     runtime::Mount mount;
     mount.source = absl::StrCat(places.files_dir, "/", file.name);
     mount.target = file.target;
+    mount.optional = places.on_host;  // Nothing is created in the host's file system.
     mount.read_only = container.security_context().read_only_root_filesystem();
     SKIFF_RETURN_IF_ERROR(Write(mount.source, file.content));
     out.push_back(std::move(mount));

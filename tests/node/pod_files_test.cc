@@ -89,6 +89,19 @@ TEST_CASE("TheDnsPolicySaysWhomAPodAsks") {
   CHECK(ResolvConf(PodWith(""), Places(), kMachine) == kMachine);
 }
 
+TEST_CASE("APodWithItsOwnNetworkGetsNoLoopbackNameserver") {
+  PodPlaces places = Places();
+  places.cluster_dns = {"10.96.0.10"};
+  const std::string stub = "nameserver 127.0.0.53\nnameserver ::1\n";
+  corev1::Pod pod = PodWith("");
+  pod.mutable_spec()->set_dns_policy("Default");
+  CHECK(ResolvConf(pod, places, stub + "nameserver 10.9.9.9\n") == "nameserver 10.9.9.9\n");
+  CHECK(ResolvConf(pod, places, stub) == "nameserver 10.96.0.10\n");
+  CHECK(ResolvConf(PodWith(R"(,"hostNetwork":true)"), places, stub) == stub);
+  places.on_host = true;
+  CHECK(ResolvConf(pod, places, stub) == stub);
+}
+
 TEST_CASE("DnsConfigAddsAndOverrides") {
   corev1::Pod pod = PodWith(
       R"(,"dnsConfig":{"nameservers":["1.1.1.1","10.9.9.9"],"searches":["more.example"],

@@ -6,6 +6,7 @@
 #include "api/default_roles.h"
 #include "api/system_objects.h"
 #include "apiserver/rest/server.h"
+#include "apiserver/rest/service_network.h"
 #include "k8s.io/kube_aggregator/pkg/apis/apiregistration/v1/generated.pb.h"
 
 namespace skiff::apiserver {
@@ -15,6 +16,18 @@ namespace {
 bool IsRefusal(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status) ||
          absl::IsNotFound(status) || absl::IsAlreadyExists(status) || absl::IsAborted(status);
+}
+
+// A cluster from before cluster DNS may have given the usual address to another Service.
+void AvoidTakenDnsAddress(const store::Snapshot& snapshot, corev1::Service* dns) {
+  const std::string& ip = dns->spec().cluster_ip();
+  bool taken = IsReserved(snapshot, ip);
+  snapshot.Scan(store::Prefix(api::ResourceOf<corev1::Service>()), "",
+                [&](absl::string_view, const api::ObjectPtr& other) {
+                  taken = taken || other->As<corev1::Service>().spec().cluster_ip() == ip;
+                  return !taken;
+                });
+  if (taken) dns->mutable_spec()->clear_cluster_ip();
 }
 
 }  // namespace
@@ -30,6 +43,7 @@ std::vector<client::Write> Server::MissingSystemObjects() const {
     if (there == nullptr) {
       api::MessagePtr missing(object.New());
       missing->CopyFrom(object);
+      if (auto* dns = api::AsDnsService(missing.get())) AvoidTakenDnsAddress(*snapshot, dns);
       writes.push_back(client::Write::Create(std::move(missing)));
     } else if (api::MessagePtr role = api::WithMissingRules(there->message(), object)) {
       writes.push_back(client::Write::Update(std::move(role)));
