@@ -43,6 +43,7 @@ absl::StatusOr<Result> StoreWatch(const Options& options);
 absl::StatusOr<Result> StoreSize(const Options& options);
 absl::StatusOr<Result> StoreGrowth(const Options& options);
 absl::StatusOr<Result> Failover(const Options& options);
+absl::StatusOr<Result> Dns(const Options& options);
 absl::StatusOr<Result> SimHour();
 absl::StatusOr<Result> Restore();
 

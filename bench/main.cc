@@ -32,6 +32,7 @@ constexpr Bench kBenches[] = {
     {"store-watch", "from a put to its event, beside etcd", &StoreWatch},
     {"store-size", "memory, disk and restart with many keys, beside etcd", &StoreSize},
     {"store-growth", "a write's cost and an object's memory as the store grows", &StoreGrowth},
+    {"dns", "cluster DNS queries a second, beside dnsmasq", &Dns},
     {"failover", "the leader of three killed, until the next write is acknowledged", &Failover},
     {"sim-hour", "an hour of 3 members and 100 nodes in virtual time", &Always<&SimHour>},
     {"restore", "a cluster of pods brought back to a saved state", &Always<&Restore>},

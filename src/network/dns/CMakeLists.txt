@@ -1,0 +1,1 @@
+skiff_room(dns DEPS skiff_client PkgConfig::ldns)
