@@ -93,10 +93,10 @@ class Upstream:
     def _replies(self, packet, transport):
         labels, at = [], 12
         while packet[at]:
-            labels.append(packet[at + 1:at + 1 + packet[at]].decode())
+            labels.append(packet[at + 1:at + 1 + packet[at]].decode("latin-1"))
             at += 1 + packet[at]
         self.seen.append((".".join(labels), transport))
-        question, kind = packet[12:at + 5], labels[0]
+        question, kind = packet[12:at + 5], "".join(labels[:1])
 
         def reply(addresses=(), flags=0, ttl=300, soa=False, number=packet[:2], asked=question):
             out = number + struct.pack(">5H", 0x8180 | flags, 1, len(addresses), soa, 0) + asked

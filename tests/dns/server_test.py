@@ -12,7 +12,7 @@ import unittest
 
 from dns_tools import SOON, SRV, Upstream, bind_pair, dig, framed, query, read_framed, until
 
-SERVER = os.environ.get("SKIFF_DNS_TEST_SERVER", "build/tests/dns_test_server")
+SERVER = os.environ.get("SKIFF_DNS_TEST_SERVER", "build/dns_test_server")
 SVC = "default.svc.cluster.local"
 API_QUERY = query(f"kubernetes.{SVC}")
 
