@@ -24,7 +24,8 @@ def host_path(name, path, **fields):
 
 class MountTest(RealPodTest):
     images: ClassVar = {"plain:v1": {},
-                        "volumes:v1": {"Volumes": {"/seeded/": {}, "empty": {}, "/missing": {}}}}
+                        "volumes:v1": {"Volumes": {"/seeded/": {}, "empty": {}, "/missing": {},
+                                                   "/config/data": {}}}}
 
     def test_a_mount_listed_before_its_parent_receives_the_writes(self):
         child = self.directory / "child"
@@ -52,6 +53,26 @@ class MountTest(RealPodTest):
         self.assertEqual(self.run_pod(shell("ls /etc", volumeMounts=mounts(v="/etc")),
                                       volumes=empty_dirs("v")),
                          ["hostname", "hosts", "resolv.conf"])
+
+    def test_a_dangling_link_at_a_mount_point_gets_its_target(self):
+        source = self.directory / "linked"
+        said = self.run_pod(shell("touch /absent/directory/v/file; readlink -f /etc/resolv.conf;"
+                                  "grep -c ' /run/resolve/stub.conf ' /proc/mounts",
+                                  volumeMounts=mounts(v="/dangling/v")),
+                            volumes=[host_path("v", source)])
+        self.assertEqual(said, ["/run/resolve/stub.conf", "1"])
+        self.assertTrue((source / "file").exists())
+
+    def test_a_container_may_have_hundreds_of_mounts(self):
+        many = [{"name": "v", "mountPath": f"/many/{number}"} for number in range(200)]
+        self.assertEqual(self.run_pod(shell("grep -c ' /many/' /proc/mounts", volumeMounts=many),
+                                      volumes=empty_dirs("v")), ["200"])
+
+    def test_a_read_only_mount_hides_an_image_volume_below_it(self):
+        self.cluster.create(config_map("settings", key="value"))
+        self.assertEqual(
+            self.run_pod(shell("ls /config", image="volumes:v1", volumeMounts=mounts(v="/config")),
+                         volumes=[{"name": "v", "configMap": {"name": "settings"}}]), ["key"])
 
     def test_a_new_host_path_ignores_the_umask(self):
         self.assertEqual(

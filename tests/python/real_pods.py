@@ -37,6 +37,8 @@ def _layer():
             _add(layer, name, type=tarfile.DIRTYPE, mode=0o755)
         for name in ("seeded", "empty"):
             _add(layer, name, type=tarfile.DIRTYPE, mode=0o750, uid=1000, gid=2000)
+        _add(layer, "etc/resolv.conf", type=tarfile.SYMTYPE, linkname="../run/resolve/stub.conf")
+        _add(layer, "dangling", type=tarfile.SYMTYPE, linkname="/absent/directory")
         _add(layer, "seeded/seed", b"seed\n", mode=0o644)
         _add(layer, "etc/passwd", b"root:x:0:0::/root:/bin/sh\n", mode=0o644)
         _add(layer, "bin/busybox", BUSYBOX.read_bytes(), mode=0o755)

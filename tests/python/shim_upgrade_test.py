@@ -40,6 +40,11 @@ class ShimUpgradeTest(unittest.TestCase):
         file = self.seen / container
         return len(file.read_text().split()) if file.exists() else 0
 
+    def find(self, name):
+        """Unlike rglob, os.walk tolerates directories that are removed meanwhile."""
+        [path] = [pathlib.Path(at, name) for at, _, files in os.walk(self.data) if name in files]
+        return path
+
     def start_with_the_release(self):
         config = self.directory / "kubeconfig"
         subprocess.run([RELEASED, "image", "load", "--data-dir", self.data, self.archive],
@@ -61,7 +66,7 @@ class ShimUpgradeTest(unittest.TestCase):
         cluster.create(self.manifest)
         until(lambda: self.runs("stays") and self.runs("restarts"))
         cluster.close(stop_pods=False)
-        [directory] = [file.parent for file in self.data.rglob("head.pid")]
+        directory = self.find("head.pid").parent
         lines = (directory / "pod").read_text().splitlines(keepends=True)
         (directory / "pod").write_text(
             "".join(line for line in lines if line.split()[0] not in ("shim", "host_ipc")))
@@ -77,7 +82,7 @@ class ShimUpgradeTest(unittest.TestCase):
             (self.seen / "restarts.end").touch()
             until(lambda: self.runs("restarts") == 2)
             self.assertEqual(self.runs("stays"), 1)
-            [script] = self.data.rglob("restarts.1.script")
+            script = self.find("restarts.1.script")
             for step in (b"pod-shm", b"image-volume", b"node", b"console"):
                 self.assertNotIn(b"\0" + step + b"\0", script.read_bytes())
             cluster.delete("pod", "old")

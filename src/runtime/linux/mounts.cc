@@ -11,6 +11,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 
@@ -39,6 +40,17 @@ absl::Status MakeVolumeDirectory(const std::string& path) {
   std::filesystem::create_directories(path, error);
   if (error) return ErrnoStatus(error.value(), path);
   return chmod(path.c_str(), 0755) == 0 ? absl::OkStatus() : ErrnoStatus(errno, path);
+}
+
+// Returns whether `target` lies in a read-only mount that has no mount point for it.
+bool LacksMountPoint(const std::vector<PlannedMount>& mounts, const std::string& target) {
+  const Mount* parent = nullptr;
+  for (const PlannedMount& each : mounts) {
+    if (!absl::StartsWith(target, each.mount.target + "/")) continue;
+    if (parent == nullptr || each.mount.target.size() > parent->target.size()) parent = &each.mount;
+  }
+  return parent != nullptr && parent->read_only &&
+         access((parent->source + target.substr(parent->target.size())).c_str(), F_OK) != 0;
 }
 
 void AddDevicesBelow(const std::string& dir, Script* script) {
@@ -83,7 +95,7 @@ absl::StatusOr<std::vector<PlannedMount>> PlanMounts(const PodSpec& pod,
     taken.insert(mount.target);
     out.push_back({PlannedMount::Kind::kPlain, std::move(mount)});
   }
-  if (with_defaults && taken.insert(kShmPath).second) {
+  if (with_defaults && taken.insert(kShmPath).second && !LacksMountPoint(out, kShmPath)) {
     if (!pod.host_ipc) {
       out.push_back({PlannedMount::Kind::kPodShm, {"", kShmPath}});
     } else if (access(kShmPath, F_OK) == 0) {
@@ -92,7 +104,7 @@ absl::StatusOr<std::vector<PlannedMount>> PlanMounts(const PodSpec& pod,
   }
   for (const std::string& volume : image.volumes) {
     const std::string target = CleanMountPath(volume);
-    if (!with_defaults || !taken.insert(target).second) continue;
+    if (!with_defaults || !taken.insert(target).second || LacksMountPoint(out, target)) continue;
     const std::string source = absl::StrCat(dir, "/volumes/", out.size());
     SKIFF_RETURN_IF_ERROR(MakeVolumeDirectory(source));
     out.push_back({PlannedMount::Kind::kImageVolume, {source, target}});

@@ -31,8 +31,8 @@ struct PlannedMount {
 };
 
 // Returns the container's mounts with clean targets, parents first. If `with_defaults`, adds
-// /dev/shm and the image's volumes unless the container mounts something at their paths, and
-// creates the volumes' directories below `dir`.
+// /dev/shm and the image's volumes unless the container mounts something at their paths or hides
+// them under a read-only mount, and creates the volumes' directories below `dir`.
 absl::StatusOr<std::vector<PlannedMount>> PlanMounts(const PodSpec& pod,
                                                      const ContainerSpec& container,
                                                      const Image& image, const std::string& dir,

@@ -33,7 +33,7 @@
 #define AT_RECURSIVE 0x8000 /* linux/fcntl.h, which glibc's own fcntl.h cannot be combined with */
 #endif
 
-enum { kMaxWords = 65536, kMaxTrees = 128 }; /* A service gives seven variables. */
+enum { kMaxWords = 65536, kMaxTrees = 1000 }; /* A service gives seven variables. */
 
 struct step {
   char* words[kMaxWords + 1];
@@ -189,8 +189,39 @@ static int do_image_volume(char** w) {
   return 0;
 }
 
-/* Opens where a tree is to be mounted; makes it if missing. */
-static int open_target(const char* path, int directory) {
+/* Replaces the first dangling symbolic link in `path`, which has PATH_MAX bytes, by its target.
+ * Returns whether there was one. */
+static int expand_dangling_link(char* path) {
+  for (size_t end = 1, length = strlen(path); end <= length; ++end) {
+    if (path[end] != '/' && path[end] != '\0') continue;
+    char prefix[PATH_MAX];
+    snprintf(prefix, sizeof prefix, "%.*s", (int)end, path);
+    int fd = open_inside(prefix, O_PATH, 0);
+    if (fd >= 0) {
+      close(fd);
+      continue;
+    }
+    char link[PATH_MAX];
+    ssize_t size = errno == ENOENT ? readlink(prefix, link, sizeof link) : -1;
+    if (size <= 0) return 0;
+    const char* slash = strrchr(prefix, '/');
+    size_t kept = link[0] == '/' || slash == NULL ? 0 : (size_t)(slash - prefix) + 1;
+    if (kept + (size_t)size + length - end >= PATH_MAX) return 0;
+    memmove(path + kept + size, path + end, length - end + 1);
+    memcpy(path + kept, link, (size_t)size);
+    return 1;
+  }
+  return 0;
+}
+
+/* Opens where a tree is to be mounted; makes it if missing. As with runc, a dangling link on the
+ * way gets its target created: many images link /var/run or /etc/resolv.conf into an empty /run. */
+static int open_target(const char* wanted, int directory) {
+  char path[PATH_MAX];
+  if (strlen(wanted) >= sizeof path) return say("a path is too long");
+  strcpy(path, wanted);
+  for (int links = 0; links < 40 && expand_dangling_link(path); ++links) {
+  }
   if (make_directories(path, directory) != 0) return -1;
   int target = open_inside(path, O_PATH, 0);
   if (target < 0 && errno == ENOENT && !directory) {
