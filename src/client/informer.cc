@@ -8,6 +8,8 @@
 namespace skiff::client {
 namespace {
 
+constexpr absl::Duration kSlowAttempt = absl::Seconds(5);
+
 bool IsControlled(const api::Object& object) {
   const auto& owners = object.meta().owner_references();
   return std::any_of(owners.begin(), owners.end(),
@@ -38,10 +40,15 @@ void Informer::Open() {
   starting_ = true;
   unseen_.clear();
   for (const auto& [key, object] : objects_) unseen_.insert(key);
-  watch_ =
-      client_->StartWatch(resource_, options_, executor_,
-                          {[this](std::vector<WatchEvent> events) { OnEvents(std::move(events)); },
-                           [this](absl::Status status) { OnEnd(std::move(status)); }});
+  const auto on_end = [this, opened = executor_->clock().Monotonic()](absl::Status status) {
+    // An attempt that waited for a quorum was its own back-off. A long pause on top of it would
+    // only delay the recovery.
+    if (executor_->clock().Monotonic() - opened >= kSlowAttempt) pause_ = absl::ZeroDuration();
+    OnEnd(std::move(status));
+  };
+  watch_ = client_->StartWatch(
+      resource_, options_, executor_,
+      {[this](std::vector<WatchEvent> events) { OnEvents(std::move(events)); }, on_end});
 }
 
 void Informer::OnEvents(std::vector<WatchEvent> events) {

@@ -179,22 +179,12 @@ std::unique_ptr<client::Watch> AnyMember::StartWatch(const api::ResourceInfo& re
   last_watched_ = stream->member = place->first;
   std::erase_if(streams_, [](const auto& entry) { return entry.second.expired(); });
   streams_[next_++] = stream;
-  // A member that is behind waits until it has what the watch begins at.
-  const Place at = place->second;
-  at.server->Fresh(at.loop, [at, &resource, options = std::move(options),
-                             stream](const absl::Status& fresh) mutable {
-    if (stream->over) return;
-    if (!fresh.ok()) {
-      stream->reply_on->Post([stream, fresh] { stream->End(fresh); });
-      return;
-    }
-    stream->inner =
-        at.server->StartWatch(resource, std::move(options), stream->reply_on,
-                              {[stream](std::vector<client::WatchEvent> events) {
-                                 if (!stream->over) stream->sink.on_events(std::move(events));
-                               },
-                               [stream](absl::Status why) { stream->End(std::move(why)); }});
-  });
+  stream->inner = place->second.server->StartWatch(
+      resource, std::move(options), reply_on,
+      {[stream](std::vector<client::WatchEvent> events) {
+         if (!stream->over) stream->sink.on_events(std::move(events));
+       },
+       [stream](absl::Status why) { stream->End(std::move(why)); }});
   return std::make_unique<Handle>(stream);
 }
 

@@ -86,6 +86,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     SKIFF_RETURN_IF_ERROR(OpenControlPlane(apiserver::DefaultAdmission(std::move(hooks))));
     MakeDrivenClient();
     objects_ = std::make_unique<Objects>(client(), front_.get());
+    SKIFF_RETURN_IF_ERROR(AwaitBootstrap());
     SKIFF_RETURN_IF_ERROR(MakeRuntimeClasses(options_.extensions.runtimes, objects_.get()));
     *armed = true;
     SKIFF_RETURN_IF_ERROR(MakeControllers());
@@ -114,11 +115,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       SKIFF_RETURN_IF_ERROR(harness_->Settle(kMembersMeet));
       SKIFF_RETURN_IF_ERROR(AwaitNodes());
     }
-    for (const std::string& name : nodes_->names()) {
-      for (const char* condition : {"create", "condition=Ready"}) {
-        SKIFF_RETURN_IF_ERROR(objects_->Wait({"nodes", "", name}, condition, absl::Seconds(30)));
-      }
-    }
+    // A member without a quorum stays up, since the other members need it to form one.
+    const absl::Status ready = AwaitReadyNodes();
+    if (!options_.member.has_value() || !absl::IsUnavailable(ready)) SKIFF_RETURN_IF_ERROR(ready);
     if (!settles) StartControllers();
     return absl::OkStatus();
   }
@@ -379,6 +378,21 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     if (paced_time_ != nullptr) return driven_.get();
     if (group_ != nullptr) return group_->client();
     return &control_plane_->server();
+  }
+  // In a new cluster of members, the first leader creates the default namespace after Open has
+  // begun. A member that is not alone has joined a cluster that has it; virtual time settles later.
+  absl::Status AwaitBootstrap() {
+    const bool first_member = options_.member.has_value() && control_plane_->store().alone();
+    if (!first_member && paced_time_ == nullptr) return absl::OkStatus();
+    return objects_->Wait({"namespaces", "", "default"}, "create", absl::Seconds(30));
+  }
+  absl::Status AwaitReadyNodes() {
+    for (const std::string& name : nodes_->names()) {
+      for (const char* condition : {"create", "condition=Ready"}) {
+        SKIFF_RETURN_IF_ERROR(objects_->Wait({"nodes", "", name}, condition, absl::Seconds(30)));
+      }
+    }
+    return absl::OkStatus();
   }
   // With several members nodes take virtual time to be ready.
   absl::Status AwaitNodes() {

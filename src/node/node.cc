@@ -273,7 +273,8 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     pod = std::make_shared<Pod>();
   }
   if (now != nullptr) {
-    pod->object = now;
+    // The response to a status write can be ahead of the watch.
+    if (pod->object == nullptr || pod->object->revision() <= now->revision()) pod->object = now;
     const auto& typed = now->As<corev1::Pod>();
     if (pod->runtime == nullptr) pod->runtime = RuntimeFor(typed);
     if (pod->ip.empty()) pod->ip = typed.status().pod_ip();

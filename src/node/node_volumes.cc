@@ -32,12 +32,14 @@ void Node::FollowVolumes(const std::string& uid, const Pod& pod) {
     followed.informer->AddHandler([this, key = absl::StrCat(name_space, "/", name)](
                                       const api::ObjectPtr& before, const api::ObjectPtr& now) {
       const auto it = followed_.find(key);
-      // What is there at first was read when the volume was made.
-      if (it == followed_.end() || (before == nullptr && now == nullptr)) return;
-      if (before == nullptr && !it->second.informer->synced()) return;
+      if (it == followed_.end() || !it->second.informer->synced()) return;
+      // The first sync can come after a volume was made, if the watch had to wait for a quorum.
+      const bool synced_now = before == nullptr && now == nullptr;
       const std::set<std::string> pods = it->second.pods;
       for (const std::string& each : pods) {
-        if (const PodPtr pod = Find(each)) pod->stale_volumes = true;
+        const PodPtr pod = Find(each);
+        if (pod == nullptr || (synced_now && !pod->state.has_value())) continue;
+        pod->stale_volumes = true;
         Sync(each);
       }
     });

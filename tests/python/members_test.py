@@ -35,6 +35,19 @@ class Directory(unittest.TestCase):
         return os.path.join(self.directory, name)
 
 
+class FreshlyOpened(Directory):
+    def test_the_first_member_has_the_default_namespace(self):
+        for attempt in range(5):
+            member = skiff.Member("a", free_addresses(1)[0])
+            with skiff.Cluster(self.path(f"a{attempt}"), nodes=0, runtime="fake",
+                               member=member) as cluster:
+                self.assertEqual(cluster.create(config_map("first"))["metadata"]["name"], "first")
+
+    def test_members_in_one_process_have_the_default_namespace(self):
+        with skiff.Cluster(members=3, nodes=0, runtime="fake") as cluster:
+            self.assertEqual(cluster.create(config_map("first"))["metadata"]["name"], "first")
+
+
 class ThreeMembers(Directory):
     def setUp(self):
         super().setUp()

@@ -7,6 +7,7 @@
 #include "api/errors.h"
 #include "apiserver/rest/selection.h"
 #include "apiserver/rest/server.h"
+#include "base/mutex.h"
 
 namespace skiff::apiserver {
 
@@ -203,12 +204,59 @@ class RelayWatch final : public ServedWatch {
   const std::unique_ptr<store::Watch> definition_;  // Null: every cluster has the resource.
 };
 
+// A watch that is opened once the store has passed a read barrier. The watcher's executor may be
+// gone when the handle is, so nothing is posted to it after that.
+class BarrierWatch final : public client::Watch {
+ public:
+  using Open = absl::AnyInvocable<std::unique_ptr<client::Watch>(absl::Status barrier)>;
+
+  BarrierWatch(store::Store* store, Executor* reply_on, Open open) {
+    store->Barrier([state = state_, reply_on, open = std::move(open)](absl::Status passed) mutable {
+      MutexLock lock(&state->mutex);
+      if (state->cancelled) return;
+      reply_on->Post([state, open = std::move(open), passed = std::move(passed)]() mutable {
+        MutexLock opening(&state->mutex);
+        if (!state->cancelled) state->watch = open(std::move(passed));
+      });
+    });
+  }
+  ~BarrierWatch() override {
+    std::unique_ptr<client::Watch> watch;  // Destroyed after the lock is released.
+    MutexLock lock(&state_->mutex);
+    state_->cancelled = true;
+    watch = std::move(state_->watch);
+  }
+
+ private:
+  struct State {
+    Mutex mutex;
+    bool cancelled ABSL_GUARDED_BY(mutex) = false;
+    std::unique_ptr<client::Watch> watch ABSL_GUARDED_BY(mutex);
+  };
+  const std::shared_ptr<State> state_ = std::make_shared<State>();
+};
+
 }  // namespace
 
+// A member that has just restarted, or lags, holds an old state. Watchers delete what their first
+// list lacks, so that list must include every acknowledged write, as Get and List do.
 std::unique_ptr<client::Watch> Server::StartWatch(const api::ResourceInfo& resource,
                                                   client::WatchOptions options, Executor* reply_on,
                                                   client::WatchSink sink) {
-  return OpenWatch(resource, options, reply_on, std::move(sink), /*served=*/false);
+  if (store_->alone()) {
+    return OpenWatch(resource, options, reply_on, std::move(sink), /*served=*/false);
+  }
+  return std::make_unique<BarrierWatch>(
+      store_, reply_on,
+      [this, &resource, options = std::move(options), reply_on,
+       sink = std::move(sink)](absl::Status barrier) mutable -> std::unique_ptr<client::Watch> {
+        if (barrier.ok()) {
+          return OpenWatch(resource, options, reply_on, std::move(sink), /*served=*/false);
+        }
+        const auto relay = std::make_shared<Relay>(reply_on, std::move(sink));
+        relay->End(std::move(barrier));
+        return std::make_unique<RelayWatch>(relay, nullptr);
+      });
 }
 
 std::unique_ptr<ServedWatch> Server::StartServedWatch(const api::ResourceInfo& resource,
