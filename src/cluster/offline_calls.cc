@@ -4,6 +4,7 @@
 #include "base/status.h"
 #include "cluster/home.h"
 #include "cluster/member_identity.h"
+#include "cluster/members.h"
 #include "cluster/network_settings.h"
 #include "runtime/host_check.h"
 #include "skiff/cluster.h"
