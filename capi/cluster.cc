@@ -100,6 +100,10 @@ void skiff_options_set_cluster_domain(skiff_options* options, const char* domain
   if (options != nullptr) Set(options, &options->options.cluster_domain, domain, "");
 }
 
+void skiff_options_set_registries(skiff_options* options, const char* path) {
+  if (options != nullptr) Set(options, &options->options.registries, path, "");
+}
+
 void skiff_options_set_verbosity(skiff_options* options, int verbosity) {
   if (options == nullptr) return;
   options->options.verbosity = static_cast<skiff::LogVerbosity>(std::clamp(verbosity, 0, 4));

@@ -169,6 +169,11 @@ SKIFF_API void skiff_options_set_service_cidr(skiff_options* options, const char
 SKIFF_API void skiff_options_set_service_node_port_range(skiff_options* options, const char* range);
 SKIFF_API void skiff_options_set_cluster_domain(skiff_options* options, const char* domain);
 
+/* A file in the format of k3s' registries.yaml: mirrors, private CAs and credentials for image
+ * pulls. The path is copied; skiff_cluster_open reads the file, and returns NOT_FOUND if it is
+ * missing and INVALID if it is malformed. NULL or "": none. */
+SKIFF_API void skiff_options_set_registries(skiff_options* options, const char* path);
+
 /* Frees *options and sets it to NULL. NULL and *NULL are ignored. */
 SKIFF_API void skiff_options_free(skiff_options** options);
 

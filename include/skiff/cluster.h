@@ -106,6 +106,10 @@ struct ClusterOptions {
   std::string service_node_port_range;
   // The DNS domain of Services and pods. Default: cluster.local.
   std::string cluster_domain;
+
+  // A file in the format of k3s' registries.yaml, read at the start: mirrors, private CAs and
+  // credentials for image pulls. Empty: none.
+  std::string registries;
 };
 
 struct WatchEvent {

@@ -28,6 +28,7 @@ struct DevOptions {
   std::string service_cidr;
   std::string service_node_port_range;
   std::string cluster_domain;
+  std::string registries;
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);
@@ -123,8 +124,6 @@ struct RunOptions {
 };
 absl::Status Run(const Common& common, const RunOptions& options);
 
-absl::Status ImageLoad(const std::string& data_dir, const std::string& file);
-absl::Status ImageList(const std::string& data_dir);
 // Prints what the host allows; an error if something is missing.
 absl::Status Check();
 

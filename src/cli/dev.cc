@@ -45,6 +45,7 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.service_cidr = options.service_cidr;
   out.service_node_port_range = options.service_node_port_range;
   out.cluster_domain = options.cluster_domain;
+  out.registries = options.registries;
   out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
   return out;
 }

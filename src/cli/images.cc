@@ -1,12 +1,20 @@
-// `skiff image`: the images of a data directory, whether or not a cluster runs over it.
-#include "cluster/images.h"
+#include "cli/images.h"
 
+#include <pthread.h>
+#include <unistd.h>
+
+#include <csignal>
 #include <iomanip>
 #include <iostream>
+#include <map>
 
+#include "absl/strings/str_format.h"
+#include "base/clock.h"
+#include "base/mutex.h"
 #include "base/status.h"
-#include "cli/commands.h"
+#include "base/uv_executor.h"
 #include "cli/running_cluster.h"
+#include "cluster/images.h"
 
 namespace skiff::cli {
 namespace {
@@ -16,29 +24,133 @@ absl::StatusOr<std::unique_ptr<runtime::ImageStore>> OpenImagesOf(const std::str
   return cluster::OpenImages(data_dir);
 }
 
+// An image whose tag has moved on is known by its digests alone.
+const std::vector<std::string>& ShownNames(const runtime::Image& image) {
+  return image.references.empty() ? image.digests : image.references;
+}
+
+void PrintImage(const char* verb, const std::string& name, const runtime::Image& image) {
+  std::cout << verb << " " << name << " (" << image.id.substr(0, 19) << ", "
+            << image.layer_dirs.size() << " layers, " << image.size_bytes / 1024 << " KiB)\n";
+}
+
+// Writes a line to standard error for each finished layer, and the running total between them: in
+// place on a terminal, otherwise as a line every two seconds.
+class PullMeter {
+ public:
+  ~PullMeter() { std::cerr << erase_; }
+
+  void Update(const runtime::LayerProgress& layer) {
+    const MutexLock lock(&mutex_);
+    layers_[layer.digest] = layer;
+    if (layer.complete) {
+      std::cerr << absl::StrFormat("%slayer %s: %.1f MiB, complete\n", erase_,
+                                   layer.digest.substr(7, 12), Mebibytes(layer.total_bytes));
+      return;
+    }
+    const absl::Duration now = clock_.Monotonic();
+    if (now - shown_ < (erase_.empty() ? absl::Seconds(2) : absl::Milliseconds(100))) return;
+    shown_ = now;
+    int64_t received = 0;
+    int64_t total = 0;
+    for (const auto& [digest, each] : layers_) {
+      received += each.received_bytes;
+      total += each.total_bytes;
+    }
+    std::cerr << absl::StrFormat("%sdownloading: %.1f of %.1f MiB%s", erase_, Mebibytes(received),
+                                 Mebibytes(total), erase_.empty() ? "\n" : "");
+  }
+
+ private:
+  static double Mebibytes(int64_t bytes) { return static_cast<double>(bytes) / (1 << 20); }
+
+  const std::string erase_ = isatty(STDERR_FILENO) != 0 ? "\r\033[K" : "";
+  const SystemClock clock_{};
+  Mutex mutex_;
+  std::map<std::string, runtime::LayerProgress> layers_ ABSL_GUARDED_BY(mutex_);
+  absl::Duration shown_ ABSL_GUARDED_BY(mutex_) = clock_.Monotonic();
+};
+
+// Turns SIGINT and SIGTERM into a cancellation, so that an interrupted pull removes its files.
+class CancelOnSignal {
+ public:
+  explicit CancelOnSignal(http::Cancellation* cancellation) {
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+    thread_.Run([signals, cancellation] {
+      int number = 0;
+      sigwait(&signals, &number);
+      cancellation->Cancel();
+    });
+  }
+  ~CancelOnSignal() { kill(getpid(), SIGTERM); }  // Ends the wait; the signal stays blocked.
+
+ private:
+  ThreadPool thread_{1};
+};
+
 }  // namespace
 
-absl::Status ImageLoad(const std::string& data_dir, const std::string& file) {
-  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(data_dir));
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Image> loaded, store->Load(file));
+absl::Status ImageLoad(const ImageOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Image> loaded,
+                         options.file == "-" ? store->LoadStandardInput(options.name)
+                                             : store->Load(options.file, options.name));
   for (const runtime::Image& image : loaded) {
-    for (const std::string& reference : image.references) {
-      std::cout << "loaded " << reference << " (" << image.id.substr(0, 19) << ", "
-                << image.layer_dirs.size() << " layers, " << image.size_bytes / 1024 << " KiB)\n";
+    for (const std::string& reference : image.references) PrintImage("loaded", reference, image);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ImageList(const ImageOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  std::cout << std::left << std::setw(50) << "IMAGE" << std::setw(16) << "ID"
+            << "SIZE\n";
+  for (const runtime::Image& image : store->List()) {
+    for (const std::string& reference : ShownNames(image)) {
+      std::cout << std::left << std::setw(50) << reference + " " << std::setw(16)
+                << image.id.substr(7, 12) << image.size_bytes / 1024 << " KiB\n";
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status ImageList(const std::string& data_dir) {
-  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(data_dir));
-  std::cout << std::left << std::setw(50) << "IMAGE" << std::setw(16) << "ID"
-            << "SIZE\n";
-  for (const runtime::Image& image : store->List()) {
-    for (const std::string& reference : image.references) {
-      std::cout << std::left << std::setw(50) << reference << std::setw(16)
-                << image.id.substr(7, 12) << image.size_bytes / 1024 << " KiB\n";
+absl::Status ImagePull(const ImageOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const auto puller, cluster::MakePuller(store.get(), options.registries));
+  http::Cancellation cancellation;
+  const CancelOnSignal interruption(&cancellation);
+  for (const std::string& name : options.images) {
+    SKIFF_ASSIGN_OR_RETURN(const ImageReference reference, ParseReference(name));
+    absl::StatusOr<runtime::Image> image;
+    {
+      PullMeter meter;
+      const auto progress = [&meter](const runtime::LayerProgress& layer) { meter.Update(layer); };
+      image = puller->Pull({name, {}, progress}, &cancellation);
     }
+    if (!image.ok()) return Annotate(image.status(), "cannot pull " + reference.Key());
+    PrintImage("pulled", reference.Key(), *image);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ImageRemove(const ImageOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  for (const std::string& name : options.images) {
+    SKIFF_RETURN_IF_ERROR(store->Remove(name));
+    std::cout << "removed " << name << "\n";
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ImagePrune(const ImageOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Image> removed, store->Prune(options.all));
+  for (const runtime::Image& image : removed) {
+    for (const std::string& name : ShownNames(image)) PrintImage("removed", name, image);
   }
   return absl::OkStatus();
 }

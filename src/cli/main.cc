@@ -5,6 +5,7 @@
 
 #include "cli/arguments.h"
 #include "cli/commands.h"
+#include "cli/images.h"
 
 namespace {
 
@@ -31,6 +32,7 @@ struct Arguments {
   skiff::cli::DeleteOptions del;
   skiff::cli::WaitOptions wait;
   std::vector<std::string> after_dashes;  // Of `run`, as they were given.
+  skiff::cli::ImageOptions image;
   std::string data_dir;
   std::string file;
   std::string name;
@@ -74,6 +76,8 @@ CLI::App* AddClient(CLI::App& app, Arguments& args, const char* name, const char
   return command;
 }
 
+constexpr char kRegistriesHelp[] = "Registry mirrors, CAs and credentials, as k3s' registries.yaml";
+
 void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   command->add_option("--nodes", options->nodes, "Nodes here; 0: the control plane only");
   command->add_option("--listen", options->listen,
@@ -85,6 +89,7 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "The kubeconfig to add the context `skiff` to; default: ~/.kube/skiff");
   command->add_option("--runtime", options->runtime,
                       "linux, process or fake: for pods that name none");
+  command->add_option("--registries", options->registries, kRegistriesHelp);
   command->add_option("--cluster-cidr", options->cluster_cidr,
                       "IPv4 range of pod addresses (a free 10.N.0.0/16)");
   command->add_option("--service-cidr", options->service_cidr,
@@ -261,14 +266,27 @@ void AddImages(CLI::App& app, Arguments& args) {
       "Default: $SKIFF_DATA_DIR, that of the running `skiff dev`, /var/lib/skiff";
   CLI::App* image = app.add_subcommand("image", "Images on this machine's nodes");
   image->require_subcommand(1);
-  CLI::App* load = image->add_subcommand("load", "Load an OCI layout or a docker save archive");
-  load->add_option("--data-dir", args.data_dir, help);
-  load->add_option("file", args.file, "The archive or directory")->required();
-  load->callback(
-      [&args] { args.result = Report(skiff::cli::ImageLoad(args.data_dir, args.file)); });
-  CLI::App* list = image->add_subcommand("list", "What is there");
-  list->add_option("--data-dir", args.data_dir, help);
-  list->callback([&args] { args.result = Report(skiff::cli::ImageList(args.data_dir)); });
+  const auto add = [&](const char* name, const char* description, auto* run) {
+    CLI::App* command = image->add_subcommand(name, description);
+    command->add_option("--data-dir", args.image.data_dir, help);
+    command->callback([&args, run] { args.result = Report(run(args.image)); });
+    return command;
+  };
+  CLI::App* load =
+      add("load", "Load an OCI layout or a docker save archive", skiff::cli::ImageLoad);
+  load->add_option("file", args.image.file, "The archive or directory; - for standard input")
+      ->required();
+  load->add_option("--name", args.image.name,
+                   "NAME[:TAG] for an image that the file does not name");
+  add("list", "What is there", skiff::cli::ImageList)->alias("ls");
+  CLI::App* pull = add("pull", "Pull images from their registries", skiff::cli::ImagePull);
+  pull->add_option("--registries", args.image.registries, kRegistriesHelp);
+  pull->add_option("image", args.image.images, "[HOST/]NAME[:TAG][@DIGEST]")->required();
+  add("rm", "Remove images", skiff::cli::ImageRemove)
+      ->add_option("image", args.image.images, "Names or ids")
+      ->required();
+  add("prune", "Remove the pulled images that no container uses", skiff::cli::ImagePrune)
+      ->add_flag("-a,--all", args.image.all, "Also the unused images that were loaded from files");
 }
 
 void AddConvert(CLI::App& app, Arguments& args) {

@@ -97,6 +97,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     nodes.home = home_->path();
     nodes.custom_runtimes = options_.extensions.runtimes;
     nodes.api_in_pods = api_in_pods_;
+    nodes.registries_file = options_.registries;
     nodes.cluster_cidr = network_.cluster_cidr;
     nodes.service_cidr = network_.service_cidr;
     nodes.cluster_domain = network_.domain;

@@ -8,6 +8,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/status.h"
+#include "node/registries_file.h"
+#include "runtime/image/image_puller.h"
 #include "runtime/image/image_store.h"
 
 namespace skiff::cluster {
@@ -16,6 +19,13 @@ namespace skiff::cluster {
 // runtime::ImageStore::Open.
 inline absl::StatusOr<std::unique_ptr<runtime::ImageStore>> OpenImages(absl::string_view data_dir) {
   return runtime::ImageStore::Open(absl::StrCat(data_dir, "/images"));
+}
+
+// `registries_file` may be empty. Errors are those of node::ReadRegistriesFile.
+inline absl::StatusOr<std::unique_ptr<runtime::ImagePuller>> MakePuller(
+    runtime::ImageStore* store, const std::string& registries_file) {
+  SKIFF_ASSIGN_OR_RETURN(runtime::RegistryConfig config, node::ReadRegistriesFile(registries_file));
+  return std::make_unique<runtime::ImagePuller>(store, std::move(config));
 }
 
 }  // namespace skiff::cluster

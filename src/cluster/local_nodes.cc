@@ -71,8 +71,10 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
   out->loops_ = loops;
   out->sink_ = std::move(sink);
   out->metrics_ = metrics;
+  out->loop_ = loops->New("skiff-node");  // First: the destructor stops it.
   SKIFF_ASSIGN_OR_RETURN(out->images_, OpenImages(out->options_.home));
-  out->loop_ = loops->New("skiff-node");
+  SKIFF_ASSIGN_OR_RETURN(out->puller_,
+                         MakePuller(out->images_.get(), out->options_.registries_file));
   if (out->options_.count > 0 && IsReal(out->options_.runtime)) {
     SKIFF_ASSIGN_OR_RETURN(out->pod_network_,
                            PodNetworkOf(out->options_.home, HashOf(out->options_.home)));
@@ -142,6 +144,7 @@ absl::Status LocalNodes::AddReal(One* one, node::NodeOptions* node, int index,
   }
   SKIFF_ASSIGN_OR_RETURN(one->bridge, network::Bridge::Open(bridge));
   node->runtimes["linux"] = one->linux_runtime.get();
+  node->image_pullers["linux"] = puller_.get();
   node->runtimes["process"] = one->process_runtime.get();
   node->networks["linux"] = one->bridge.get();
   node->pod_cidr = bridge.subnet;

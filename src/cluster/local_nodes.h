@@ -35,6 +35,7 @@ struct LocalNodesOptions {
   int64_t memory_bytes = 0;
   int64_t disk_bytes = 0;
   std::vector<CustomRuntime> custom_runtimes;
+  std::string registries_file;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
   // The validated network settings (api/cluster_network.h).
   std::string cluster_cidr;  // Empty: the user gave none.
@@ -134,6 +135,7 @@ class LocalNodes final : public client::NodeDirectory {
   std::shared_ptr<LogSink> sink_;
   Metrics* metrics_ = nullptr;
   std::unique_ptr<runtime::ImageStore> images_;
+  std::shared_ptr<runtime::ImagePuller> puller_;
   // What was killed or paused, kept until nothing can answer to it any more; loops first.
   std::vector<std::unique_ptr<Loop>> old_loops_;
   std::vector<One> old_nodes_;

@@ -480,6 +480,7 @@ void Node::Sync(const std::string& uid) {
   if (plan.action == PodPlan::Action::kStartContainer && LacksNetwork(*pod)) {
     plan.action = PodPlan::Action::kStartSandbox;
   }
+  if (WaitsForImage(*pod, plan)) plan.action = PodPlan::Action::kNone;
   if (plan.whole_pod && !pod->memory.ending_since) {
     pod->memory.ending_since = now;
     if (!pod->object->meta().has_deletion_timestamp() &&
@@ -625,6 +626,7 @@ absl::Status Node::Stop(bool remove_pods) {
       if (pod->wake != 0) loop_->Cancel(pod->wake);
       pod->wake = 0;
       pod->probers.clear();
+      pod->pulls.clear();
       for (const std::string& name : pod->memory.post_start) {
         in_hooks.push_back({pod->runtime, uid, name});
       }

@@ -26,6 +26,10 @@
 #include "node/prober.h"
 #include "runtime/runtime.h"
 
+namespace skiff::runtime {
+class ImagePuller;
+}
+
 namespace skiff::node {
 
 // What a node knows and its pods' objects do not say: so that another one may go on in its place.
@@ -53,6 +57,8 @@ struct NodeOptions {
   std::string default_runtime = "linux";
   // By the runtime whose pods have addresses of their own.
   std::map<std::string, network::PodNetwork*> networks;
+  // By the runtime whose containers need their images pulled.
+  std::map<std::string, runtime::ImagePuller*> image_pullers;
   // Whom pods with dnsPolicy ClusterFirst ask; empty: the kube-dns Service, or without it whom
   // the node asks.
   std::vector<std::string> cluster_dns;
@@ -108,6 +114,7 @@ class Node final : public client::NodeApi {
                 ProcessStarted started) override;
 
  private:
+  struct ImagePull;
   struct Pod {
     api::ObjectPtr object;  // Null: the API does not have it any more.
     runtime::Runtime* runtime = nullptr;
@@ -126,6 +133,8 @@ class Node final : public client::NodeApi {
     std::map<std::string, api::ObjectPtr> tokens;  // By their references.
     Executor::TimerId wake = 0;
     std::map<std::string, bool> ready;
+    // By container, until it starts. Dropping one cancels it.
+    std::map<std::string, std::shared_ptr<ImagePull>> pulls;
     std::map<std::string, std::unique_ptr<Prober>> probers;
     std::map<std::string, int> seen_ends;  // Attempt whose end was counted.
   };
@@ -242,6 +251,20 @@ class Node final : public client::NodeApi {
                                     const std::string& pod_name) const;
   void OpenStream(Executor* reply_on, ProcessStarted started,
                   absl::AnyInvocable<void(ProcessStarted) &&> open);
+  // Image pulls (node_images.cc).
+  runtime::ImagePuller* PullerOf(const Pod& pod) const;  // Null: the runtime pulls nothing.
+  // Drops the pulls that the pod no longer needs. Returns whether `plan` must wait for one.
+  bool WaitsForImage(Pod& pod, const PodPlan& plan);
+  // Returns the check that precedes a start, for the pool. kNotFound: call BeginPull.
+  std::function<absl::Status(const corev1::Container&)> ImageCheck(
+      const Pod& pod, const std::string& container) const;
+  // Returns false if no pull can help.
+  bool BeginPull(const std::string& uid, const PodPlan& plan);
+  void RunPull(const std::string& uid, const PodPlan& plan,
+               const std::vector<api::ObjectPtr>& secrets);
+  // Called when the container has been created.
+  void FinishPull(Pod& pod, const corev1::Container& container);
+  void CollectImages();
   void RotateLogs();
   // Of pods that may take only so much of the disk. Those that take more have to go.
   void MeasureDisks();
@@ -282,6 +305,7 @@ class Node final : public client::NodeApi {
   std::map<std::string, Followed> followed_;                   // By "NAMESPACE/configmaps/NAME".
   Executor::TimerId lease_timer_ = 0;
   absl::Duration lease_due_;  // By the loop's monotonic clock.
+  absl::Duration next_image_collection_;
   std::set<std::string> pressures_;
   bool full_ = false;
   std::set<std::string> deferred_;     // Uids of pods that do not get more resources yet.

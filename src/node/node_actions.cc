@@ -363,10 +363,12 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   places.service_env = std::move(services);
   RunAction(
       uid,
-      [runtime, object, plan, places, references, uid]() -> absl::Status {
+      [runtime, object, plan, places, references, uid,
+       check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
         if (container == nullptr) return absl::OkStatus();
+        SKIFF_RETURN_IF_ERROR(check_image(*container));
         // Whatever comes of it; and before, for a manager may have been killed over it.
         const auto unstage = [&places] {
           if (!places.volumes_dir.empty()) RemoveStaging(places.volumes_dir).IgnoreError();
@@ -390,15 +392,11 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
 void Node::OnStartResult(const std::string& uid, const PodPlan& plan, const absl::Status& status) {
   const PodPtr pod = Find(uid);
   if (pod->object == nullptr) return;
+  if (absl::IsNotFound(status) && pod->state && pod->state->alive && BeginPull(uid, plan)) return;
   if (!status.ok()) return OnStartFailure(uid, plan, status);
   const ContainerPtr container = FindSpec(pod->object->As<corev1::Pod>(), plan.container);
   pod->memory.failures.erase(plan.container);
-  if (pod->runtime->name() == "linux") {
-    Say(*pod, "Normal", "Pulled",
-        absl::StrCat("Container image \"", container->image(),
-                     "\" already present on machine and can be accessed by the pod"),
-        plan.container);
-  }
+  FinishPull(*pod, *container);
   Say(*pod, "Normal", "Created", "Container created", plan.container);
   const runtime::ContainerState* state = FindContainer(pod->state, plan.container);
   if (state != nullptr && state->phase != runtime::ContainerPhase::kCreated) {
@@ -450,17 +448,20 @@ void Node::OnStartFailure(const std::string& uid, const PodPlan& plan, const abs
     Say(*pod, "Warning", "Failed", "Error: ErrImageNeverPull", plan.container);
   } else if (absl::IsNotFound(status)) {
     failure.reason = "ErrImagePull";
-    absl::StrAppend(&failure.message, "; load it with: skiff image load FILE");
+    absl::StrAppend(&failure.message, "; or load it with: skiff image load FILE");
+    Say(*pod, "Warning", "Failed",
+        absl::StrCat("Failed to pull image \"", container->image(), "\": ", failure.message),
+        plan.container);
     if (again) {
       Say(*pod, "Normal", "BackOff",
           absl::StrCat("Back-off pulling image \"", container->image(), "\""), plan.container);
-      Say(*pod, "Warning", "Failed", "Error: ImagePullBackOff", plan.container);
-    } else {
-      Say(*pod, "Warning", "Failed",
-          absl::StrCat("Failed to pull image \"", container->image(), "\": ", failure.message),
-          plan.container);
-      Say(*pod, "Warning", "Failed", "Error: ErrImagePull", plan.container);
     }
+    Say(*pod, "Warning", "Failed", again ? "Error: ImagePullBackOff" : "Error: ErrImagePull",
+        plan.container);
+  } else if (absl::StartsWith(failure.message, "couldn't parse image name")) {
+    failure.reason = "InvalidImageName";
+    Say(*pod, "Warning", "InspectFailed", failure.message, plan.container);
+    Say(*pod, "Warning", "Failed", "Error: InvalidImageName", plan.container);
   } else {
     // Unless it was tried and did not start, it is the runtime that failed, not the container.
     failure.terminal = absl::IsFailedPrecondition(status);

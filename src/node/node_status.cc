@@ -200,6 +200,7 @@ void Node::RenewLease() {
   RenewLeaseAfter(kRenewEvery);
   RotateLogs();  // With it, so that an idle node wakes up once.
   MeasureDisks();
+  CollectImages();
   client_->Get(api::ResourceOf<coordinationv1::Lease>(), "kube-node-lease", options_.name, loop_,
                [this, alive = alive_, known](absl::StatusOr<api::ObjectPtr> found) {
                  if (!*alive || !running_) return;

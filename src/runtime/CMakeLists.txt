@@ -1,4 +1,4 @@
 add_subdirectory(linux/head)
 skiff_room(runtime NO_PCH DIRS linux process fake image
-  DEPS skiff_base skiff_head_bytes PkgConfig::libseccomp PkgConfig::libarchive simdjson::simdjson
-       OpenSSL::Crypto)
+  DEPS skiff_base skiff_http skiff_head_bytes PkgConfig::libseccomp PkgConfig::libarchive simdjson::simdjson
+       OpenSSL::Crypto PkgConfig::libisal PkgConfig::re2)

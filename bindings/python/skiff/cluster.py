@@ -108,6 +108,9 @@ class Cluster(Members, Harness):
     default.  cluster_cidr: the IPv4 range of pods.  service_cidr: the range of ClusterIPs
     ("10.96.0.0/16").  service_node_port_range: "30000-32767".  cluster_domain: "cluster.local".
 
+    registries: a file in the format of k3s' registries.yaml, with mirrors, private CAs and
+    credentials for image pulls.
+
     Any thread may call, any number at once; the interpreter's lock is not held meanwhile, and waits
     heed Ctrl-C. A timeout is in seconds, None being for ever; when it has passed, TimeoutError says
     what the object is like instead. Failures are SkiffErrors, one class a code.
@@ -122,7 +125,8 @@ class Cluster(Members, Harness):
                  controllers_off: Iterable[str] = (), member: Member | None = None,
                  members: int = 1, cluster_cidr: str | None = None,
                  service_cidr: str | None = None, service_node_port_range: str | None = None,
-                 cluster_domain: str | None = None):
+                 cluster_domain: str | None = None,
+                 registries: str | os.PathLike[str] | None = None):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -145,6 +149,8 @@ class Cluster(Members, Harness):
             lib.skiff_options_set_service_cidr(options, _text(service_cidr))
             lib.skiff_options_set_service_node_port_range(options, _text(service_node_port_range))
             lib.skiff_options_set_cluster_domain(options, _text(cluster_domain))
+            lib.skiff_options_set_registries(
+                options, _text(None if registries is None else os.fsencode(registries)))
             set_member(options, member)
             set_options(options, clock, seed, permute_order, controllers_off, members)
             callbacks = extend.add(options, controllers, admission, runtimes)

@@ -9,29 +9,21 @@
 
 #include <cerrno>
 #include <map>
-#include <memory>
+#include <set>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "runtime/image/digest.h"
+#include "runtime/image/manifest.h"
+#include "runtime/image/tar_reader.h"
 
 namespace skiff::runtime {
 namespace {
 
 namespace dom = simdjson::dom;
-
-#if defined(__x86_64__)
-constexpr absl::string_view kArchitecture = "amd64";
-#elif defined(__aarch64__)
-constexpr absl::string_view kArchitecture = "arm64";
-#else
-#error "This architecture has no name in the OCI image specification's table yet"
-#endif
 
 std::string Text(dom::element element, const char* key) {
   std::string_view out;
@@ -50,14 +42,15 @@ class Files {
   }
 
   // Empty if there is no such file.
-  std::string Find(std::string name) const {
+  std::string Find(const std::string& written) const {
+    std::string name = CleanTarName(written.c_str()).value_or("");
     for (int hops = 0; hops < 8; ++hops) {
       if (const auto it = files_.find(name); it != files_.end()) return it->second;
       const auto link = links_.find(name);
       if (link == links_.end()) break;
       name = Join(name, link->second);
     }
-    if (directory_.empty() || absl::StrContains(name, "..")) return "";
+    if (directory_.empty() || name.empty()) return "";
     const std::string path = absl::StrCat(directory_, "/", name);
     struct stat info;
     return stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) ? path : "";
@@ -96,55 +89,25 @@ class Files {
   std::map<std::string, std::string> links_;
 };
 
-struct FreeArchive {
-  void operator()(archive* a) const { archive_read_free(a); }
-};
-
-absl::Status Broken(archive* reader) {
-  const char* why = archive_error_string(reader);
-  return absl::InvalidArgumentError(
-      absl::StrCat("not a whole image archive: ", why ? why : "it ends early"));
-}
-
-absl::Status SaveEntry(archive* reader, const std::string& path) {
-  const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!fd.valid()) return ErrnoStatus(errno, path);
-  if (archive_read_data_into_fd(reader, fd.get()) != ARCHIVE_OK) {
-    const int error = archive_errno(reader);
-    if (error == ENOSPC || error == EDQUOT) return ErrnoStatus(error, path);
-    return Broken(reader);
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<Files> Unpack(const std::string& path, const std::string& staging) {
-  const std::unique_ptr<archive, FreeArchive> reader(archive_read_new());
-  archive_read_support_filter_gzip(reader.get());
-  archive_read_support_filter_zstd(reader.get());
-  archive_read_support_format_tar(reader.get());
-  if (archive_read_open_filename(reader.get(), path.c_str(), 1 << 16) != ARCHIVE_OK) {
-    return Broken(reader.get());
-  }
+absl::StatusOr<Files> Unpack(int fd, const std::string& staging) {
   Files files("");
-  archive_entry* entry = nullptr;
-  int result = ARCHIVE_OK;
-  for (int i = 0; (result = archive_read_next_header(reader.get(), &entry)) == ARCHIVE_OK; ++i) {
-    std::string name(absl::StripPrefix(archive_entry_pathname(entry), "./"));
-    if (absl::StartsWith(name, "/") || absl::StrContains(name, "..")) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("entry \"", name, "\" points outside the archive"));
-    }
+  int count = 0;
+  const auto add = [&](archive* reader, archive_entry* entry) -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(std::string name, CleanTarName(archive_entry_pathname(entry)));
     if (const char* target = archive_entry_symlink(entry); target != nullptr) {
       files.AddLink(std::move(name), target);
     } else if (const char* twin = archive_entry_hardlink(entry); twin != nullptr) {
       if (const std::string found = files.Find(twin); !found.empty()) files.AddFile(name, found);
     } else if (archive_entry_filetype(entry) == AE_IFREG) {
-      const std::string saved = absl::StrCat(staging, "/", i);
-      SKIFF_RETURN_IF_ERROR(SaveEntry(reader.get(), saved));
+      const std::string saved = absl::StrCat(staging, "/", count++);
+      const UniqueFd out(open(saved.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+      if (!out.valid()) return ErrnoStatus(errno, saved);
+      SKIFF_RETURN_IF_ERROR(Annotate(WriteTarContent(reader, entry, out.get()), name));
       files.AddFile(std::move(name), saved);
     }
-  }
-  if (result != ARCHIVE_EOF) return Broken(reader.get());
+    return absl::OkStatus();
+  };
+  SKIFF_RETURN_IF_ERROR(ReadTar(ReadFrom(fd), nullptr, add).status());
   return files;
 }
 
@@ -187,88 +150,115 @@ absl::StatusOr<std::vector<ImageManifest>> DockerManifests(const Files& files) {
   return out;
 }
 
-std::string ReferenceOf(dom::element descriptor) {
-  dom::element annotations;
-  if (descriptor["annotations"].get(annotations) != simdjson::SUCCESS) return "";
-  std::string full = Text(annotations, "io.containerd.image.name");
-  return full.empty() ? Text(annotations, "org.opencontainers.image.ref.name") : full;
-}
+// Collects the images below an OCI layout's index.json.
+class LayoutReader {
+ public:
+  explicit LayoutReader(const Files* files) : files_(files) {}
 
-bool ForThisMachine(dom::element descriptor) {
-  dom::element platform;
-  if (descriptor["platform"].get(platform) != simdjson::SUCCESS) return true;
-  return Text(platform, "os") == "linux" && Text(platform, "architecture") == kArchitecture;
-}
+  absl::StatusOr<std::vector<ImageManifest>> Read() {
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, files_->Read("index.json"));
+    const auto index = ParseManifest(text);
+    if (!index.ok() || !index->is_index) return NotJson("index.json");
+    SKIFF_RETURN_IF_ERROR(ReadIndex(*index, ImageManifest()));
+    if (!images_.empty()) return images_;
+    return missing_.ok() || !foreign_.empty() ? NoMatchingPlatform(foreign_) : missing_;
+  }
 
-absl::Status ReadOciManifest(const Files& files, const std::string& digest, int depth,
-                             const std::string& reference, std::vector<ImageManifest>* out);
+ private:
+  // `above` has the name and the digests that lead to the index.
+  absl::Status ReadIndex(const Manifest& index, const ImageManifest& above) {
+    for (const Descriptor& each : index.manifests) {
+      // `docker save` lists all platforms of an image but stores only those that it has.
+      if (!each.platform.Rank() && files_->Blob(each.digest).ok()) {
+        foreign_.push_back(each.platform);
+      }
+    }
+    std::set<std::string> found;  // Of several platforms under one name, the best fit is taken.
+    for (const Descriptor& each : RunnableManifests(index)) {
+      const bool for_platform = !each.platform.architecture.empty();
+      if (for_platform && found.contains(each.name) &&
+          (!each.name.empty() || !above.digests.empty() || each.platform.Rank() > 0)) {
+        continue;
+      }
+      const size_t before = images_.size();
+      const absl::Status present = files_->Blob(each.digest).status();
+      if (for_platform && !present.ok() && !above.digests.empty()) {
+        missing_ = present;
+        continue;
+      }
+      SKIFF_RETURN_IF_ERROR(ReadEntry(each, above));
+      if (images_.size() > before) found.insert(each.name);
+    }
+    return absl::OkStatus();
+  }
 
-absl::Status ReadOciIndex(const Files& files, dom::element index, int depth,
-                          const std::string& reference, std::vector<ImageManifest>* out) {
-  dom::array manifests;
-  if (index["manifests"].get(manifests) != simdjson::SUCCESS) return NotJson("the image index");
-  for (const dom::element descriptor : manifests) {
-    if (!ForThisMachine(descriptor)) continue;
-    const std::string own = ReferenceOf(descriptor);
-    SKIFF_RETURN_IF_ERROR(ReadOciManifest(files, Text(descriptor, "digest"), depth + 1,
-                                          own.empty() ? reference : own, out));
+  absl::Status ReadEntry(const Descriptor& descriptor, ImageManifest image) {
+    if (image.digests.size() >= 4) {
+      return absl::InvalidArgumentError("its image indexes nest too deeply");
+    }
+    SKIFF_ASSIGN_OR_RETURN(const std::string path, files_->Blob(descriptor.digest));
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path));
+    if (DigestOf(text) != descriptor.digest) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the blob ", descriptor.digest, " has another content"));
+    }
+    SKIFF_ASSIGN_OR_RETURN(const Manifest manifest, ParseManifest(text));
+    image.digests.push_back(descriptor.digest);
+    if (!descriptor.name.empty()) image.references.push_back(descriptor.name);
+    if (manifest.is_index) return ReadIndex(manifest, image);
+    if (!manifest.IsImage()) return absl::OkStatus();
+    image.config_digest = manifest.config.digest;
+    SKIFF_ASSIGN_OR_RETURN(image.config_path, files_->Blob(image.config_digest));
+    for (const Descriptor& layer : manifest.layers) {
+      image.layer_digests.push_back(layer.digest);
+      SKIFF_ASSIGN_OR_RETURN(image.layer_paths.emplace_back(), files_->Blob(layer.digest));
+    }
+    images_.push_back(std::move(image));
+    return absl::OkStatus();
   }
-  return absl::OkStatus();
-}
 
-absl::Status ReadOciManifest(const Files& files, const std::string& digest, int depth,
-                             const std::string& reference, std::vector<ImageManifest>* out) {
-  if (depth > 4) return absl::InvalidArgumentError("its image indexes nest too deeply");
-  SKIFF_ASSIGN_OR_RETURN(const std::string path, files.Blob(digest));
-  SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path));
-  if (DigestOf(text) != digest) {
-    return absl::InvalidArgumentError(absl::StrCat("the blob ", digest, " has another content"));
+  const Files* const files_;
+  std::vector<ImageManifest> images_;
+  std::vector<Platform> foreign_;
+  absl::Status missing_;
+};
+
+absl::StatusOr<std::vector<ImageManifest>> ManifestsOf(const Files& files) {
+  const bool has_index = !files.Find("index.json").empty();
+  if (files.Find("manifest.json").empty()) {
+    if (has_index) return LayoutReader(&files).Read();
+    return absl::InvalidArgumentError(
+        "neither an OCI image layout (no index.json) nor a docker save archive (no manifest.json)");
   }
-  dom::parser parser;
-  dom::element root;
-  if (parser.parse(text).get(root) != simdjson::SUCCESS) return NotJson(digest);
-  dom::array layers;
-  if (root["layers"].get(layers) != simdjson::SUCCESS) {
-    return ReadOciIndex(files, root, depth, reference, out);
+  // An archive may be both; docker's manifest has the complete references.
+  auto images = DockerManifests(files);
+  if (!has_index) return images;
+  auto layout = LayoutReader(&files).Read();
+  if (!layout.ok()) return images;
+  if (!images.ok()) return layout;
+  for (ImageManifest& image : *images) {
+    for (const ImageManifest& same : *layout) {
+      if (same.config_path != image.config_path) continue;
+      image.digests.insert(image.digests.end(), same.digests.begin(), same.digests.end());
+      if (image.references.empty()) image.references = same.references;
+    }
   }
-  ImageManifest manifest;
-  dom::element config;
-  if (root["config"].get(config) != simdjson::SUCCESS) return NotJson(digest);
-  manifest.config_digest = Text(config, "digest");
-  SKIFF_ASSIGN_OR_RETURN(manifest.config_path, files.Blob(manifest.config_digest));
-  for (const dom::element layer : layers) {
-    manifest.layer_digests.push_back(Text(layer, "digest"));
-    SKIFF_ASSIGN_OR_RETURN(std::string layer_path, files.Blob(manifest.layer_digests.back()));
-    manifest.layer_paths.push_back(std::move(layer_path));
-  }
-  if (!reference.empty()) manifest.references.push_back(reference);
-  out->push_back(std::move(manifest));
-  return absl::OkStatus();
+  return images;
 }
 
 }  // namespace
 
+absl::StatusOr<std::vector<ImageManifest>> ReadImageArchive(int fd, const std::string& staging) {
+  SKIFF_ASSIGN_OR_RETURN(const Files files, Unpack(fd, staging));
+  return ManifestsOf(files);
+}
+
 absl::StatusOr<std::vector<ImageManifest>> ReadImageSource(const std::string& path,
                                                            const std::string& staging) {
+  const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC));
   struct stat info;
-  if (stat(path.c_str(), &info) != 0) return ErrnoStatus(errno, path);
-  Files files(path);
-  if (!S_ISDIR(info.st_mode)) {
-    SKIFF_ASSIGN_OR_RETURN(files, Unpack(path, staging));
-  }
-  // An archive may be both; docker's manifest has the complete references.
-  if (!files.Find("manifest.json").empty()) return DockerManifests(files);
-  if (files.Find("index.json").empty()) {
-    return absl::InvalidArgumentError(
-        "neither an OCI image layout (no index.json) nor a docker save archive (no manifest.json)");
-  }
-  SKIFF_ASSIGN_OR_RETURN(const std::string text, files.Read("index.json"));
-  dom::parser parser;
-  dom::element index;
-  if (parser.parse(text).get(index) != simdjson::SUCCESS) return NotJson("index.json");
-  std::vector<ImageManifest> out;
-  SKIFF_RETURN_IF_ERROR(ReadOciIndex(files, index, 0, "", &out));
-  return out;
+  if (!fd.valid() || fstat(fd.get(), &info) != 0) return ErrnoStatus(errno, path);
+  return S_ISDIR(info.st_mode) ? ManifestsOf(Files(path)) : ReadImageArchive(fd.get(), staging);
 }
 
 }  // namespace skiff::runtime

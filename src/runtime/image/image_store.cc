@@ -9,29 +9,23 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <set>
+#include <map>
 
-#include "absl/cleanup/cleanup.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
-#include "base/image_reference.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
-#include "runtime/image/layer.h"
+#include "runtime/image/image_index.h"
+#include "runtime/image/layer_stack.h"
+#include "runtime/image/staging.h"
 
 namespace skiff::runtime {
 namespace {
 
 namespace dom = simdjson::dom;
-
-std::string Hex(absl::string_view digest) {
-  return std::string(absl::StripPrefix(digest, "sha256:"));
-}
 
 absl::Status MakeDirectory(const std::string& path) {
   std::error_code error;
@@ -45,6 +39,7 @@ absl::Status WriteFile(const std::string& path, absl::string_view content) {
   const std::string temporary = absl::StrCat(path, ".tmp");
   UniqueFd fd(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, temporary);
+  errno = ENOSPC;  // A short write sets none.
   if (write(fd.get(), content.data(), content.size()) != static_cast<ssize_t>(content.size()) ||
       fdatasync(fd.get()) != 0 || rename(temporary.c_str(), path.c_str()) != 0) {
     return ErrnoStatus(errno, path);
@@ -75,141 +70,170 @@ std::string Text(simdjson::simdjson_result<dom::element> value) {
   return value.get(out) == simdjson::SUCCESS ? std::string(out) : std::string();
 }
 
+bool PathExists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
+std::vector<std::filesystem::path> DirectoryEntries(const std::filesystem::path& dir) {
+  std::vector<std::filesystem::path> out;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end;
+       it.increment(error)) {
+    out.push_back(it->path());
+  }
+  return out;
+}
+
+// Returns the ids of the images whose layers may be mounted. They are read from the container
+// records of the nodes beside the store (nodes/NODE/linux/POD/CONTAINER/image), so that another
+// process, or Skiff being down, makes no difference.
+std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
+  std::set<std::string> ids;
+  for (const auto& node : DirectoryEntries(store_dir.parent_path() / "nodes")) {
+    for (const auto& pod : DirectoryEntries(node / "linux")) {
+      for (const auto& container : DirectoryEntries(pod)) {
+        if (!PathExists(container / "upper")) continue;
+        const std::string record = ReadWholeFile(container / "image").value_or("");
+        if (!record.empty()) ids.insert(record.substr(0, record.find('\n')));
+      }
+    }
+  }
+  return ids;
+}
+
+void EraseNamesOf(const std::string& id, ImageIndex* index) {
+  std::erase_if(index->names(), [&](const auto& each) { return each.second.id == id; });
+}
+
+void DescribeNames(const ImageIndex& index, Image* image) {
+  image->pulled = true;
+  bool open_to_all = false;
+  for (const auto& [name, entry] : index.names()) {
+    if (entry.id != image->id) continue;
+    (entry.alias ? image->digests : image->references).push_back(name);
+    image->pulled = image->pulled && entry.pulled;
+    image->credential_keys.insert(entry.credential_keys.begin(), entry.credential_keys.end());
+    open_to_all = open_to_all || entry.credential_keys.empty();
+  }
+  if (open_to_all) image->credential_keys.clear();
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ImageStore>> ImageStore::Open(std::string dir) {
   if (dir.empty()) return absl::InvalidArgumentError("the image store needs a directory");
   SKIFF_RETURN_IF_ERROR(MakeDirectory(dir));
+  std::error_code error;
+  dir = std::filesystem::absolute(dir, error);
+  if (error) return ErrnoStatus(error.value(), "the image store's directory");
   std::unique_ptr<ImageStore> store(new ImageStore(std::move(dir)));
-  MutexLock lock(&store->mutex_);
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd held, LockStore(store->dir_));
-  RemoveTree(absl::StrCat(store->dir_, "/staging")).IgnoreError();  // What a crash left half-made.
-  SKIFF_RETURN_IF_ERROR(store->ReadIndex());
+  Staging::RemoveAbandoned(store->dir_ + "/staging");
+  SKIFF_RETURN_IF_ERROR(store->ReadIndex().status());
   return store;
 }
 
-// One "reference<space>id" a line: both are free of spaces.
-absl::Status ImageStore::ReadIndex() const {
-  index_.clear();
-  auto text = ReadWholeFile(absl::StrCat(dir_, "/images"));
-  if (absl::IsNotFound(text.status())) return absl::OkStatus();
+// Read anew for each call: another process may have changed it.
+absl::StatusOr<ImageIndex> ImageStore::ReadIndex() const {
+  const auto text = ReadWholeFile(dir_ + "/images");
+  if (absl::IsNotFound(text.status())) return ImageIndex();
   SKIFF_RETURN_IF_ERROR(text.status());
-  for (const absl::string_view line : absl::StrSplit(*text, '\n', absl::SkipEmpty())) {
-    const std::pair<std::string, std::string> entry = absl::StrSplit(line, absl::MaxSplits(' ', 1));
-    index_[entry.first] = entry.second;
-  }
-  return absl::OkStatus();
+  return ImageIndex::Parse(*text);
 }
 
-absl::Status ImageStore::WriteIndex() {
-  std::string text;
-  for (const auto& [reference, id] : index_) absl::StrAppend(&text, reference, " ", id, "\n");
-  return WriteFile(absl::StrCat(dir_, "/images"), text);
+std::string ImageStore::ConfigPath(const std::string& id) const {
+  return absl::StrCat(dir_, "/blobs/sha256/", DigestHex(id));
 }
 
-absl::Status ImageStore::AddLayer(const std::string& tar_path, const std::string& diff_id) {
-  const std::string final_dir = absl::StrCat(dir_, "/layers/", Hex(diff_id));
-  struct stat info;
-  if (stat(final_dir.c_str(), &info) == 0) return absl::OkStatus();
-  const std::string temporary = absl::StrCat(dir_, "/staging/layer");
-  RemoveTree(temporary).IgnoreError();
-  SKIFF_RETURN_IF_ERROR(MakeDirectory(temporary));
-  const absl::Cleanup clean = [&] { RemoveTree(temporary).IgnoreError(); };
-  SKIFF_ASSIGN_OR_RETURN(const UnpackedLayer layer, UnpackLayer(tar_path, temporary));
-  if (layer.diff_id != diff_id) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("a layer has the content ", layer.diff_id, " where its image says ", diff_id));
-  }
-  SKIFF_RETURN_IF_ERROR(
-      WriteFile(absl::StrCat(final_dir, ".size"), absl::StrCat(layer.size_bytes)));
-  // Its content is on disk before its name is.
-  if (const UniqueFd fd(open(temporary.c_str(), O_DIRECTORY | O_CLOEXEC)); fd.valid()) {
-    syncfs(fd.get());
-  }
-  if (rename(temporary.c_str(), final_dir.c_str()) != 0) return ErrnoStatus(errno, final_dir);
-  return absl::OkStatus();
+std::string ImageStore::LayerPath(const std::string& digest) const {
+  return absl::StrCat(dir_, "/layers/", DigestHex(digest));
 }
 
-absl::StatusOr<Image> ImageStore::LoadOne(const ImageManifest& manifest) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string config, ReadWholeFile(manifest.config_path));
-  const std::string id = DigestOf(config);
-  if (!manifest.config_digest.empty() && manifest.config_digest != id) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the config ", manifest.config_digest, " has another content"));
-  }
-  dom::parser parser;
-  dom::element root;
-  if (parser.parse(config).get(root) != simdjson::SUCCESS) {
-    return absl::InvalidArgumentError("its config is not JSON");
-  }
-  const std::vector<std::string> diff_ids = Strings(root["rootfs"]["diff_ids"]);
-  if (diff_ids.size() != manifest.layer_paths.size()) {
-    return absl::InvalidArgumentError(absl::StrCat("it has ", manifest.layer_paths.size(),
-                                                   " layers where its config names ",
-                                                   diff_ids.size()));
-  }
-  for (size_t i = 0; i < diff_ids.size(); ++i) {
-    // It becomes a path: an image must not choose which.
-    if (!IsSha256Digest(diff_ids[i])) {
-      return absl::InvalidArgumentError(absl::StrCat("its config names a layer \"", diff_ids[i],
-                                                     "\", which is no sha256 digest"));
-    }
-    if (!manifest.layer_digests.empty()) {
-      SKIFF_ASSIGN_OR_RETURN(const std::string digest, DigestOfFile(manifest.layer_paths[i]));
-      if (digest != manifest.layer_digests[i]) {
-        return absl::InvalidArgumentError(
-            absl::StrCat("the layer ", manifest.layer_digests[i], " has another content"));
-      }
-    }
-    SKIFF_RETURN_IF_ERROR(AddLayer(manifest.layer_paths[i], diff_ids[i]));
-  }
-  SKIFF_RETURN_IF_ERROR(WriteFile(absl::StrCat(dir_, "/blobs/sha256/", Hex(id)), config));
-  for (const std::string& written : manifest.references) {
-    SKIFF_ASSIGN_OR_RETURN(const std::string reference, NormalizeReference(written));
-    index_[reference] = id;
-  }
-  if (manifest.references.empty()) index_[id] = id;
-  return ReadImage(id);
+bool ImageStore::HasLayer(const std::string& diff_id) const {
+  return PathExists(LayerPath(diff_id));
 }
 
-absl::StatusOr<std::vector<Image>> ImageStore::Load(const std::string& path) {
-  MutexLock lock(&mutex_);
+absl::StatusOr<std::string> ImageStore::ReadConfig(const std::string& id) const {
+  return ReadWholeFile(ConfigPath(id));
+}
+
+void ImageStore::MarkUsed(const std::string& id) const {
+  utimensat(AT_FDCWD, ConfigPath(id).c_str(), nullptr, 0);
+}
+
+absl::StatusOr<std::unique_ptr<Staging>> ImageStore::NewStaging() {
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd held, LockStore(dir_));
-  SKIFF_RETURN_IF_ERROR(ReadIndex());
-  const std::string staging = absl::StrCat(dir_, "/staging/archive");
-  RemoveTree(staging).IgnoreError();
-  const absl::Cleanup clean = [&] { RemoveTree(staging).IgnoreError(); };
-  for (const std::string& part : {staging, dir_ + "/blobs/sha256", dir_ + "/layers"}) {
-    SKIFF_RETURN_IF_ERROR(MakeDirectory(part));
+  for (const char* part : {"/staging", "/blobs/sha256", "/layers"}) {
+    SKIFF_RETURN_IF_ERROR(MakeDirectory(dir_ + part));
   }
-  const auto before = index_;
-  auto load = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) -> absl::StatusOr<std::vector<Image>> {
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<ImageManifest> manifests,
-                           ReadImageSource(path, staging));
-    if (manifests.empty()) return absl::InvalidArgumentError("it holds no image for this machine");
-    std::vector<Image> out;
-    for (const ImageManifest& manifest : manifests) {
-      SKIFF_ASSIGN_OR_RETURN(Image image, LoadOne(manifest));
-      out.push_back(std::move(image));
-    }
-    SKIFF_RETURN_IF_ERROR(WriteIndex());
-    for (Image& image : out) {
-      SKIFF_ASSIGN_OR_RETURN(image, ReadImage(image.id));
-    }
-    return out;
-  };
-  auto loaded = load();
-  if (!loaded.ok()) {
-    index_ = before;
-    DeleteUnused();
-    return Annotate(loaded.status(), absl::StrCat("image file ", path));
-  }
-  return loaded;
+  return Staging::Make(dir_ + "/staging");
 }
 
-absl::StatusOr<Image> ImageStore::ReadImage(const std::string& id) const {
-  SKIFF_ASSIGN_OR_RETURN(const std::string config,
-                         ReadWholeFile(absl::StrCat(dir_, "/blobs/sha256/", Hex(id))));
+absl::Status ImageStore::Publish(const Staging& staging, const NewImage& image) {
+  std::vector<std::string> layer_dirs;
+  for (const std::string& diff_id : image.diff_ids) {
+    const std::string& to = layer_dirs.emplace_back(LayerPath(diff_id));
+    if (PathExists(to)) continue;
+    const std::string from = absl::StrCat(staging.path(), "/", DigestHex(diff_id));
+    if (!PathExists(from)) {
+      return absl::AbortedError(
+          absl::StrCat("the layer ", diff_id, " was removed from the store meanwhile: try again"));
+    }
+    for (const char* suffix : {".size", ".implicit", ""}) {
+      if (rename((from + suffix).c_str(), (to + suffix).c_str()) != 0)
+        return ErrnoStatus(errno, to);
+    }
+  }
+  const std::string id = DigestOf(image.config);
+  if (PathExists(ConfigPath(id))) {
+    MarkUsed(id);
+    return absl::OkStatus();
+  }
+  const std::string parents = LayerPath(id) + ".parents";
+  if (!PathExists(parents)) {
+    const std::string staged = staging.path() + "/parents";
+    SKIFF_ASSIGN_OR_RETURN(const bool needed, BuildParentsLayer(layer_dirs, staged));
+    if (needed) {
+      SKIFF_RETURN_IF_ERROR(staging.Sync());
+      if (rename(staged.c_str(), parents.c_str()) != 0) return ErrnoStatus(errno, parents);
+    }
+  }
+  return WriteFile(ConfigPath(id), image.config);
+}
+
+absl::StatusOr<std::vector<Image>> ImageStore::Commit(const Staging& staging,
+                                                      const std::vector<NewImage>& images) {
+  // The content of a layer is on disk before its name is.
+  if (!DirectoryEntries(staging.path()).empty()) SKIFF_RETURN_IF_ERROR(staging.Sync());
+  SKIFF_ASSIGN_OR_RETURN(const UniqueFd held, LockStore(dir_));
+  SKIFF_ASSIGN_OR_RETURN(const ImageIndex before, ReadIndex());
+  ImageIndex index = before;
+  absl::Status status;
+  for (const NewImage& image : images) {
+    if (status.ok()) status = Publish(staging, image);
+    ImageName entry{DigestOf(image.config), false, image.pulled, image.credential_keys};
+    for (const std::string& name : image.names) index.Put(name, entry);
+    if (image.names.empty()) index.Put(entry.id, entry);
+    entry.alias = true;
+    for (const std::string& alias : image.aliases) index.Put(alias, entry);
+  }
+  if (const std::string text = index.Format(); status.ok() && text != before.Format()) {
+    status = WriteFile(dir_ + "/images", text);
+  }
+  if (!status.ok()) {
+    DiscardUnused(before, ImagesInUse(dir_), nullptr);
+    return status;
+  }
+  std::vector<Image> out;
+  std::set<std::string> seen;
+  for (const NewImage& image : images) {
+    const std::string id = DigestOf(image.config);
+    if (!seen.insert(id).second) continue;
+    SKIFF_ASSIGN_OR_RETURN(out.emplace_back(), ReadImage(index, id));
+  }
+  return out;
+}
+
+absl::StatusOr<Image> ImageStore::ReadImage(const ImageIndex& index, const std::string& id) const {
+  SKIFF_ASSIGN_OR_RETURN(const std::string config, ReadConfig(id));
   dom::parser parser;
   dom::element root;
   if (parser.parse(config).get(root) != simdjson::SUCCESS) {
@@ -217,14 +241,15 @@ absl::StatusOr<Image> ImageStore::ReadImage(const std::string& id) const {
   }
   Image image;
   image.id = id;
-  for (const auto& [reference, target] : index_) {
-    if (target == id) image.references.push_back(reference);
-  }
+  DescribeNames(index, &image);
   for (const std::string& diff_id : Strings(root["rootfs"]["diff_ids"])) {
-    image.layer_dirs.push_back(absl::StrCat(dir_, "/layers/", Hex(diff_id)));
+    image.layer_dirs.push_back(LayerPath(diff_id));
     int64_t size = 0;
     const auto text = ReadWholeFile(absl::StrCat(image.layer_dirs.back(), ".size"));
     if (text.ok() && absl::SimpleAtoi(*text, &size)) image.size_bytes += size;
+  }
+  if (const std::string parents = LayerPath(id) + ".parents"; PathExists(parents)) {
+    image.parents_dir = parents;
   }
   const auto section = root["config"];
   image.entrypoint = Strings(section["Entrypoint"]);
@@ -242,72 +267,125 @@ absl::StatusOr<Image> ImageStore::ReadImage(const std::string& id) const {
 }
 
 absl::StatusOr<Image> ImageStore::Find(absl::string_view reference) const {
-  MutexLock lock(&mutex_);
-  SKIFF_RETURN_IF_ERROR(ReadIndex());
-  if (const auto it = index_.find(std::string(reference)); it != index_.end()) {
-    return ReadImage(it->second);
-  }
-  const std::string hex = Hex(reference);
-  if (hex.size() >= 12 && hex.find_first_not_of("0123456789abcdef") == std::string::npos) {
-    for (const auto& [name, id] : index_) {
-      if (absl::StartsWith(Hex(id), hex)) return ReadImage(id);
-    }
-  }
-  SKIFF_ASSIGN_OR_RETURN(const std::string normal, NormalizeReference(reference));
-  const auto it = index_.find(normal);
-  if (it == index_.end()) {
-    return absl::NotFoundError(
-        absl::StrCat("image \"", reference, "\" is not present on this node"));
-  }
-  return ReadImage(it->second);
+  SKIFF_ASSIGN_OR_RETURN(const ImageIndex index, ReadIndex());
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> names, index.Resolve(reference));
+  const ImageName& entry = index.names().at(names[0]);
+  SKIFF_ASSIGN_OR_RETURN(Image image, ReadImage(index, entry.id));
+  if (names.size() == 1) image.pulled = entry.pulled;
+  return image;
 }
 
 std::vector<Image> ImageStore::List() const {
-  MutexLock lock(&mutex_);
-  if (!ReadIndex().ok()) return {};
-  std::set<std::string> ids;
-  for (const auto& [reference, id] : index_) ids.insert(id);
+  const ImageIndex index = ReadIndex().value_or(ImageIndex());
   std::vector<Image> out;
-  for (const std::string& id : ids) {
-    if (auto image = ReadImage(id); image.ok()) out.push_back(*std::move(image));
+  for (const std::string& id : index.Ids()) {
+    if (auto image = ReadImage(index, id); image.ok()) out.push_back(*std::move(image));
   }
   return out;
 }
 
-absl::Status ImageStore::Remove(absl::string_view reference) {
-  MutexLock lock(&mutex_);
+absl::Status ImageStore::Forget(
+    absl::FunctionRef<absl::Status(ImageIndex*, const std::set<std::string>&)> edit) {
+  // It is deleted after the lock is released. On a full disk there is none.
+  const std::unique_ptr<Staging> trash = NewStaging().value_or(nullptr);
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd held, LockStore(dir_));
-  SKIFF_RETURN_IF_ERROR(ReadIndex());
-  std::string name(reference);
-  if (!index_.contains(name)) {
-    SKIFF_ASSIGN_OR_RETURN(name, NormalizeReference(reference));
+  SKIFF_ASSIGN_OR_RETURN(ImageIndex index, ReadIndex());
+  const std::set<std::string> in_use = ImagesInUse(dir_);
+  const size_t before = index.names().size();
+  SKIFF_RETURN_IF_ERROR(edit(&index, in_use));
+  if (index.names().size() != before) {
+    const absl::Status written = WriteFile(dir_ + "/images", index.Format());
+    // On a full disk the files go first. A name without its config counts as absent.
+    if (!absl::IsResourceExhausted(written)) SKIFF_RETURN_IF_ERROR(written);
+    if (!written.ok()) {
+      DiscardUnused(index, in_use, nullptr);
+      return WriteFile(dir_ + "/images", index.Format());
+    }
   }
-  if (index_.erase(name) == 0) {
-    return absl::NotFoundError(
-        absl::StrCat("image \"", reference, "\" is not present on this node"));
-  }
-  SKIFF_RETURN_IF_ERROR(WriteIndex());
-  DeleteUnused();
+  DiscardUnused(index, in_use, trash.get());
   return absl::OkStatus();
 }
 
-void ImageStore::DeleteUnused() {
-  std::set<std::string> blobs;
-  std::set<std::string> layers;
-  for (const auto& [reference, id] : index_) {
-    blobs.insert(Hex(id));
-    const auto image = ReadImage(id);
+absl::Status ImageStore::Remove(absl::string_view reference) {
+  return Forget([&](ImageIndex* index, const std::set<std::string>& in_use) -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> names, index->Resolve(reference));
+    Image rest;
+    rest.id = index->names().at(names[0]).id;
+    for (const std::string& name : names) index->names().erase(name);
+    DescribeNames(*index, &rest);
+    if (!rest.references.empty()) return absl::OkStatus();
+    EraseNamesOf(rest.id, index);
+    if (!in_use.contains(rest.id)) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "cannot remove image \"", reference, "\": a container uses it; delete its pod first"));
+  });
+}
+
+absl::StatusOr<std::vector<Image>> ImageStore::Prune(bool loaded_too) {
+  std::vector<Image> removed;
+  SKIFF_RETURN_IF_ERROR(Forget([&](ImageIndex* index, const std::set<std::string>& in_use) {
+    for (Image& image : List()) {
+      if (in_use.contains(image.id)) continue;
+      if (!loaded_too && !image.pulled && !image.references.empty()) continue;
+      EraseNamesOf(image.id, index);
+      removed.push_back(std::move(image));
+    }
+    return absl::OkStatus();
+  }));
+  return removed;
+}
+
+absl::StatusOr<std::vector<Image>> ImageStore::Collect(absl::Time unused_since,
+                                                       absl::FunctionRef<bool()> enough) {
+  const auto last_used = [this](const std::string& id) {
+    struct stat info {};
+    return stat(ConfigPath(id).c_str(), &info) == 0 ? absl::TimeFromTimespec(info.st_mtim)
+                                                    : absl::InfiniteFuture();
+  };
+  for (const std::string& id : ImagesInUse(dir_)) MarkUsed(id);
+  std::multimap<absl::Time, std::string> candidates;
+  for (const Image& image : List()) {
+    if (image.pulled) candidates.emplace(last_used(image.id), image.id);
+  }
+  std::vector<Image> removed;
+  for (const auto& candidate : candidates) {
+    if (candidate.first >= unused_since || enough()) break;
+    const std::string& id = candidate.second;
+    SKIFF_RETURN_IF_ERROR(Forget([&](ImageIndex* index, const std::set<std::string>& in_use) {
+      auto image = ReadImage(*index, id);
+      if (image.ok() && image->pulled && !in_use.contains(id) && last_used(id) < unused_since) {
+        EraseNamesOf(id, index);
+        removed.push_back(*std::move(image));
+      }
+      return absl::OkStatus();
+    }));
+  }
+  return removed;
+}
+
+void ImageStore::DiscardUnused(const ImageIndex& index, std::set<std::string> in_use,
+                               const Staging* trash) {
+  std::set<std::string> needed;
+  in_use.merge(index.Ids());
+  for (const std::string& id : in_use) {
+    const auto image = ReadImage(index, id);
+    if (absl::IsNotFound(image.status())) continue;
     if (!image.ok()) return;  // Better to keep too much than to guess.
+    needed.insert(DigestHex(id));
     for (const std::string& dir : image->layer_dirs) {
-      layers.insert(std::filesystem::path(dir).filename());
+      needed.insert(std::filesystem::path(dir).filename());
     }
   }
-  std::error_code ignored;
-  for (const auto& file : std::filesystem::directory_iterator(dir_ + "/blobs/sha256", ignored)) {
-    if (!blobs.contains(file.path().filename())) RemoveTree(file.path()).IgnoreError();
-  }
-  for (const auto& file : std::filesystem::directory_iterator(dir_ + "/layers", ignored)) {
-    if (!layers.contains(file.path().stem())) RemoveTree(file.path()).IgnoreError();
+  // Configs go first, and a layer loses its name before its content: no partial layer is ever used.
+  for (const char* part : {"/blobs/sha256", "/layers"}) {
+    for (const std::filesystem::path& path : DirectoryEntries(dir_ + part)) {
+      if (needed.contains(path.stem()) && path.extension() != ".tmp") continue;
+      if (unlink(path.c_str()) == 0) continue;
+      const std::string aside = absl::StrCat(trash != nullptr ? trash->path() : dir_ + "/staging",
+                                             "/", path.filename().string());
+      if (rename(path.c_str(), aside.c_str()) != 0) RemoveTree(path).IgnoreError();
+      if (trash == nullptr) RemoveTree(aside).IgnoreError();
+    }
   }
 }
 

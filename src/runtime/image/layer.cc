@@ -11,261 +11,318 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <memory>
-#include <vector>
+#include <climits>
+#include <filesystem>
+#include <map>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
-#include "runtime/image/digest.h"
+#include "runtime/file_tree.h"
 
 namespace skiff::runtime {
 namespace {
 
-struct FreeReader {
-  void operator()(archive* a) const { archive_read_free(a); }
-};
-using ArchivePtr = std::unique_ptr<archive, FreeReader>;
+constexpr absl::string_view kWhiteoutPrefix = ".wh.";
+constexpr absl::string_view kOpaqueMarker = ".wh..wh..opq";
+constexpr absl::string_view kAufsPrefix = ".wh..wh.";
+constexpr char kAufsLinks[] = ".wh..wh.plnk";  // Holds the targets of hard links.
+constexpr int kMaxDanglingLinks = 40;
+constexpr int64_t kEarlyWritebackBytes = 256 << 10;
 
-// The decompressed bytes of a file, hashed as they pass: the source that the tar reader pulls from.
-struct Inflater {
-  ArchivePtr raw{archive_read_new()};
-  Sha256 sha;
-  std::vector<char> buffer = std::vector<char>(1 << 16);
-
-  static la_ssize_t Read(archive* reader, void* self, const void** out) {
-    auto* inflater = static_cast<Inflater*>(self);
-    const la_ssize_t n =
-        archive_read_data(inflater->raw.get(), inflater->buffer.data(), inflater->buffer.size());
-    if (n < 0) {
-      archive_set_error(reader, EIO, "%s", archive_error_string(inflater->raw.get()));
-      return -1;
-    }
-    inflater->sha.Update(absl::string_view(inflater->buffer.data(), n));
-    *out = inflater->buffer.data();
-    return n;
-  }
-};
-
-absl::Status Broken(archive* reader, absl::string_view where) {
-  const char* why = archive_error_string(reader);
-  return absl::InvalidArgumentError(
-      absl::StrCat(where, ": not a whole tar archive: ", why ? why : "unexpected end"));
+// "usr/bin/env" -> {"usr/bin", "env"}
+std::pair<std::string, std::string> SplitLeaf(const std::string& name) {
+  const size_t slash = name.rfind('/');
+  if (slash == std::string::npos) return {"", name};
+  return {name.substr(0, slash), name.substr(slash + 1)};
 }
 
-// "./usr//bin/" -> "usr/bin". kInvalidArgument for a name that would leave the root.
-absl::StatusOr<std::string> CleanName(absl::string_view name) {
-  std::string out;
-  for (const absl::string_view part : absl::StrSplit(name, '/')) {
-    if (part.empty() || part == ".") continue;
-    if (part == "..") {
-      return absl::InvalidArgumentError(
-          absl::StrCat("entry \"", name, "\" points outside the image's root"));
-    }
-    absl::StrAppend(&out, out.empty() ? "" : "/", part);
-  }
-  return out;
+timespec ModificationTimeOf(archive_entry* entry) {
+  return {archive_entry_mtime(entry), archive_entry_mtime_nsec(entry)};
+}
+
+// An image must not speak to overlayfs or to the host's security modules.
+bool IsImageXattr(absl::string_view name) {
+  return name == "security.capability" || absl::StartsWith(name, "system.posix_acl_") ||
+         (absl::StartsWith(name, "user.") && !absl::StartsWith(name, "user.overlay."));
+}
+
+absl::Status MarkOpaque(int dir) {
+  if (fsetxattr(dir, "trusted.overlay.opaque", "y", 1, 0) == 0) return absl::OkStatus();
+  return ErrnoStatus(errno, "mark the directory opaque");
 }
 
 class Unpacker {
  public:
-  explicit Unpacker(UniqueFd root) : root_(std::move(root)) {}
+  Unpacker(UniqueFd root, UnpackedLayer* layer) : root_(std::move(root)), layer_(layer) {}
 
   absl::Status Add(archive* reader, archive_entry* entry) {
-    SKIFF_ASSIGN_OR_RETURN(const std::string name, CleanName(archive_entry_pathname(entry)));
-    if (name.empty()) return SetOwnerAndMode(root_.get(), entry);
-    const size_t slash = name.rfind('/');
-    const std::string parent_name = slash == std::string::npos ? "" : name.substr(0, slash);
-    const std::string leaf = slash == std::string::npos ? name : name.substr(slash + 1);
-    SKIFF_ASSIGN_OR_RETURN(const UniqueFd parent, OpenDirectory(parent_name));
-    absl::Status status = absl::StartsWith(leaf, ".wh.")
-                              ? Whiteout(parent.get(), leaf)
-                              : Create(reader, entry, parent.get(), leaf);
-    return Annotate(std::move(status), absl::StrCat("entry \"", name, "\""));
+    SKIFF_ASSIGN_OR_RETURN(const std::string name, CleanTarName(archive_entry_pathname(entry)));
+    absl::Status status = AddNamed(reader, entry, name);
+    return status.ok() ? status : Annotate(status, absl::StrCat("entry \"", name, "\""));
   }
 
-  int64_t size_bytes() const { return size_bytes_; }
+  // Whiteouts come last: they apply to lower layers only, whatever the order of the entries.
+  absl::Status Finish() {
+    SKIFF_RETURN_IF_ERROR(RemoveAt(root_.get(), kAufsLinks));
+    for (const auto& [dir, leaves] : whiteouts_) {
+      SKIFF_RETURN_IF_ERROR(
+          Annotate(AddWhiteouts(dir, leaves), absl::StrCat("whiteouts in \"", dir, "\"")));
+    }
+    for (const auto& [name, time] : directory_times_) {
+      const timespec times[2] = {time, time};
+      if (const auto fd = OpenIn(name); fd.ok()) futimens(fd->get(), times);
+    }
+    return absl::OkStatus();
+  }
 
  private:
-  absl::StatusOr<UniqueFd> OpenIn(const std::string& path, int flags) {
-    open_how how{};
-    how.flags = flags | O_CLOEXEC;
-    how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
-    const int fd = static_cast<int>(
-        syscall(SYS_openat2, root_.get(), path.empty() ? "." : path.c_str(), &how, sizeof how));
-    if (fd < 0) return ErrnoStatus(errno, path);
-    return UniqueFd(fd);
-  }
-
-  // Opens a directory inside the root, making what is missing (some archives leave parents out).
-  absl::StatusOr<UniqueFd> OpenDirectory(const std::string& path) {
-    auto found = OpenIn(path, O_DIRECTORY | O_RDONLY);
-    if (found.ok() || !absl::IsNotFound(found.status())) return found;
-    const size_t slash = path.rfind('/');
-    const std::string leaf = slash == std::string::npos ? path : path.substr(slash + 1);
-    SKIFF_ASSIGN_OR_RETURN(const UniqueFd parent,
-                           OpenDirectory(slash == std::string::npos ? "" : path.substr(0, slash)));
-    if (mkdirat(parent.get(), leaf.c_str(), 0755) != 0) return ErrnoStatus(errno, path);
-    return OpenIn(path, O_DIRECTORY | O_RDONLY);
-  }
-
-  absl::Status Whiteout(int parent, const std::string& leaf) {
-    if (leaf == ".wh..wh..opq") {
-      if (fsetxattr(parent, "trusted.overlay.opaque", "y", 1, 0) != 0) {
-        return ErrnoStatus(errno, "mark the directory opaque");
+  absl::Status AddNamed(archive* reader, archive_entry* entry, const std::string& name) {
+    for (const la_int64_t id : {archive_entry_uid(entry), archive_entry_gid(entry)}) {
+      if (id < 0 || id >= la_int64_t{UINT32_MAX}) {
+        return absl::InvalidArgumentError(absl::StrCat("its owner ", id, " is out of range"));
+      }
+    }
+    if (name.empty()) return absl::OkStatus();  // A container's root is always 0755, root's.
+    const auto [dir, leaf] = SplitLeaf(name);
+    if (dir != kAufsLinks && absl::StrContains("/" + dir, "/.wh.")) return absl::OkStatus();
+    if (absl::StartsWith(leaf, kWhiteoutPrefix)) {
+      if (leaf == ".wh." || leaf == ".wh.." || leaf == ".wh...") {
+        return absl::InvalidArgumentError("names nothing that a whiteout could hide");
+      }
+      if (leaf == kOpaqueMarker || !absl::StartsWith(leaf, kAufsPrefix)) {
+        whiteouts_[dir].insert(leaf);
       }
       return absl::OkStatus();
     }
-    const std::string hidden = leaf.substr(4);
-    if (hidden.empty() || hidden == "." || hidden == "..") {
-      return absl::InvalidArgumentError("names nothing that a whiteout could hide");
+    if (!parent_.valid() || dir != parent_name_ || parent_stale_) {
+      SKIFF_ASSIGN_OR_RETURN(parent_, OpenDirectory(dir, 0));
+      parent_name_ = dir;
+      parent_stale_ = false;
     }
-    if (mknodat(parent, hidden.c_str(), S_IFCHR, makedev(0, 0)) != 0 && errno != EEXIST) {
-      return ErrnoStatus(errno, "make a whiteout");
-    }
-    return absl::OkStatus();
-  }
-
-  absl::Status Create(archive* reader, archive_entry* entry, int parent, const std::string& leaf) {
-    if (archive_entry_hardlink(entry) != nullptr) return HardLink(entry, parent, leaf);
-    const mode_t type = archive_entry_filetype(entry);
-    if (type == AE_IFDIR) {
-      if (mkdirat(parent, leaf.c_str(), 0755) != 0 && errno != EEXIST) {
-        return ErrnoStatus(errno, "make the directory");
-      }
-      const UniqueFd fd(openat(parent, leaf.c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-      if (!fd.valid()) return ErrnoStatus(errno, "a directory where another entry is");
-      return SetOwnerAndMode(fd.get(), entry);
-    }
-    // A later entry of the same name replaces the earlier one, as in any tar.
-    if (unlinkat(parent, leaf.c_str(), 0) != 0 && errno != ENOENT) {
-      return ErrnoStatus(errno, "replace the earlier entry");
-    }
-    switch (type) {
+    if (archive_entry_hardlink(entry) != nullptr) return HardLink(entry, name, leaf);
+    switch (archive_entry_filetype(entry)) {
+      case AE_IFDIR:
+        return Directory(entry, name, leaf);
       case AE_IFREG:
-        return RegularFile(reader, entry, parent, leaf);
+        return RegularFile(reader, entry, leaf);
       case AE_IFLNK:
-        if (symlinkat(archive_entry_symlink(entry), parent, leaf.c_str()) != 0) {
-          return ErrnoStatus(errno, "make the symbolic link");
-        }
-        break;
       case AE_IFCHR:
       case AE_IFBLK:
       case AE_IFIFO:
-        if (mknodat(parent, leaf.c_str(), type | (archive_entry_perm(entry) & 07777),
-                    archive_entry_rdev(entry)) != 0) {
-          return ErrnoStatus(errno, "make the special file");
-        }
-        break;
+        return SpecialFile(entry, leaf);
       default:
         return absl::InvalidArgumentError("has a type that no image layer may hold");
     }
+  }
+
+  absl::StatusOr<UniqueFd> OpenIn(const std::string& path) {
+    open_how how{};
+    how.flags = O_DIRECTORY | O_RDONLY | O_CLOEXEC;
+    how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
+    while (true) {
+      const int fd = static_cast<int>(
+          syscall(SYS_openat2, root_.get(), path.empty() ? "." : path.c_str(), &how, sizeof how));
+      if (fd >= 0) return UniqueFd(fd);
+      // EAGAIN: a rename or mount somewhere on the machine raced with a "..".
+      if (errno != EAGAIN) return ErrnoStatus(errno, path);
+    }
+  }
+
+  // Returns false, with errno set, if the directory cannot be made.
+  bool MakeImplicitDirectory(int parent, const std::string& leaf, const std::string& name) {
+    if (mkdirat(parent, leaf.c_str(), 0755) != 0) return false;
+    layer_->implicit_dirs.insert(name);
+    return fchownat(parent, leaf.c_str(), geteuid(), getegid(), 0) == 0 &&
+           fchmodat(parent, leaf.c_str(), 0755, 0) == 0;
+  }
+
+  // Opens a directory inside the root, making what is missing (some archives leave parents out).
+  absl::StatusOr<UniqueFd> OpenDirectory(const std::string& path, int links) {
+    auto found = OpenIn(path);
+    if (!absl::IsNotFound(found.status()) || links > kMaxDanglingLinks) return found;
+    const auto [dir, leaf] = SplitLeaf(path);
+    SKIFF_ASSIGN_OR_RETURN(const UniqueFd parent, OpenDirectory(dir, links));
+    char target[PATH_MAX];
+    if (const ssize_t n = readlinkat(parent.get(), leaf.c_str(), target, sizeof target); n > 0) {
+      const auto resolved = (std::filesystem::path("/" + dir) / std::string(target, target + n));
+      SKIFF_ASSIGN_OR_RETURN(const std::string clean,
+                             CleanTarName(resolved.lexically_normal().c_str()));
+      SKIFF_RETURN_IF_ERROR(OpenDirectory(clean, links + 1).status());
+    } else if (!MakeImplicitDirectory(parent.get(), leaf, path)) {
+      return ErrnoStatus(errno, path);
+    }
+    return OpenIn(path);
+  }
+
+  absl::Status RemoveAt(int parent, const std::string& leaf) {
+    parent_stale_ = true;
+    if (unlinkat(parent, leaf.c_str(), 0) == 0 || errno == ENOENT) return absl::OkStatus();
+    if (errno != EISDIR) return ErrnoStatus(errno, "replace the earlier entry");
+    return RemoveTree(absl::StrCat("/proc/self/fd/", parent, "/", leaf));
+  }
+
+  // A later entry of the same name replaces the earlier one, as in any tar.
+  absl::StatusOr<int> Replacing(const std::string& leaf, absl::string_view what,
+                                absl::FunctionRef<int()> create) {
+    int result = create();
+    if (result < 0 && errno == EEXIST) {
+      SKIFF_RETURN_IF_ERROR(RemoveAt(parent_.get(), leaf));
+      result = create();
+    }
+    if (result < 0) return ErrnoStatus(errno, what);
+    return result;
+  }
+
+  absl::Status Directory(archive_entry* entry, const std::string& name, const std::string& leaf) {
+    const auto open = [&] {
+      if (mkdirat(parent_.get(), leaf.c_str(), 0755) != 0 && errno != EEXIST) return -1;
+      const int fd = openat(parent_.get(), leaf.c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+      if (fd < 0 && (errno == ENOTDIR || errno == ELOOP)) errno = EEXIST;
+      return fd;
+    };
+    SKIFF_ASSIGN_OR_RETURN(const int opened, Replacing(leaf, "make the directory", open));
+    const UniqueFd fd(opened);
+    layer_->implicit_dirs.erase(name);
+    directory_times_[name] = ModificationTimeOf(entry);
+    return SetAttributes(fd.get(), entry);
+  }
+
+  // Without a `reader` the file is empty.
+  absl::Status RegularFile(archive* reader, archive_entry* entry, const std::string& leaf) {
+    const auto open = [&] {
+      return openat(parent_.get(), leaf.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    };
+    SKIFF_ASSIGN_OR_RETURN(const int opened, Replacing(leaf, "create the file", open));
+    const UniqueFd fd(opened);
+    if (reader != nullptr) {
+      SKIFF_RETURN_IF_ERROR(WriteTarContent(reader, entry, fd.get()));
+      const int64_t size = archive_entry_size(entry);
+      layer_->size_bytes += size;
+      // The disk writes while the rest is unpacked, which shortens the final sync.
+      if (size >= kEarlyWritebackBytes) sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+    }
+    const timespec times[2] = {ModificationTimeOf(entry), ModificationTimeOf(entry)};
+    futimens(fd.get(), times);
+    return SetAttributes(fd.get(), entry);
+  }
+
+  absl::Status SpecialFile(archive_entry* entry, const std::string& leaf) {
+    const mode_t type = archive_entry_filetype(entry);
+    const char* const target = archive_entry_symlink(entry);
+    const int parent = parent_.get();
+    const auto create = [&] {
+      return type == AE_IFLNK ? symlinkat(target != nullptr ? target : "", parent, leaf.c_str())
+                              : mknodat(parent, leaf.c_str(), type, archive_entry_rdev(entry));
+    };
+    SKIFF_RETURN_IF_ERROR(Replacing(leaf, "make the link or special file", create).status());
     if (fchownat(parent, leaf.c_str(), archive_entry_uid(entry), archive_entry_gid(entry),
-                 AT_SYMLINK_NOFOLLOW) != 0) {
-      return ErrnoStatus(errno, "set its owner");
+                 AT_SYMLINK_NOFOLLOW) != 0 ||
+        (type != AE_IFLNK &&
+         fchmodat(parent, leaf.c_str(), archive_entry_perm(entry) & 07777, 0) != 0)) {
+      return ErrnoStatus(errno, "set owner and mode");
     }
+    const timespec times[2] = {ModificationTimeOf(entry), ModificationTimeOf(entry)};
+    utimensat(parent, leaf.c_str(), times, AT_SYMLINK_NOFOLLOW);
     return absl::OkStatus();
   }
 
-  absl::Status HardLink(archive_entry* entry, int parent, const std::string& leaf) {
-    SKIFF_ASSIGN_OR_RETURN(const std::string target, CleanName(archive_entry_hardlink(entry)));
-    const size_t slash = target.rfind('/');
-    SKIFF_ASSIGN_OR_RETURN(
-        const UniqueFd from,
-        OpenIn(slash == std::string::npos ? "" : target.substr(0, slash), O_DIRECTORY | O_RDONLY));
-    const std::string from_leaf = slash == std::string::npos ? target : target.substr(slash + 1);
-    unlinkat(parent, leaf.c_str(), 0);
-    if (linkat(from.get(), from_leaf.c_str(), parent, leaf.c_str(), 0) != 0) {
-      return ErrnoStatus(errno, absl::StrCat("link to \"", target, "\""));
+  absl::Status HardLink(archive_entry* entry, const std::string& name, const std::string& leaf) {
+    SKIFF_ASSIGN_OR_RETURN(const std::string target, CleanTarName(archive_entry_hardlink(entry)));
+    if (target == name) return absl::OkStatus();
+    const std::pair<std::string, std::string> from = SplitLeaf(target);
+    // Whiteouts are empty files to the tools that deduplicate by hard links.
+    if (absl::StartsWith(from.second, kWhiteoutPrefix)) return RegularFile(nullptr, entry, leaf);
+    const auto dir = OpenIn(from.first);
+    absl::Status status = dir.status();
+    if (status.ok()) {
+      status = Replacing(leaf, absl::StrCat("link to \"", target, "\""), [&] {
+                 return linkat(dir->get(), from.second.c_str(), parent_.get(), leaf.c_str(), 0);
+               }).status();
     }
-    return absl::OkStatus();
+    if (!absl::IsNotFound(status)) return status;
+    return absl::InvalidArgumentError(
+        absl::StrCat("it is a hard link to \"", target,
+                     "\", which is not in the same layer: rebuild the image"));
   }
 
-  absl::Status RegularFile(archive* reader, archive_entry* entry, int parent,
-                           const std::string& leaf) {
-    const UniqueFd fd(
-        openat(parent, leaf.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
-    if (!fd.valid()) return ErrnoStatus(errno, "create the file");
-    const void* block = nullptr;
-    size_t size = 0;
-    la_int64_t offset = 0;
-    int result = ARCHIVE_OK;
-    while ((result = archive_read_data_block(reader, &block, &size, &offset)) == ARCHIVE_OK) {
-      if (pwrite(fd.get(), block, size, offset) != static_cast<ssize_t>(size)) {
-        return ErrnoStatus(errno ? errno : ENOSPC, "write its content");
-      }
-      size_bytes_ += static_cast<int64_t>(size);
-    }
-    if (result != ARCHIVE_EOF) return Broken(reader, "content");
-    if (ftruncate(fd.get(), archive_entry_size(entry)) != 0) return ErrnoStatus(errno, "size it");
-    return SetOwnerAndMode(fd.get(), entry);
-  }
-
-  static absl::Status SetOwnerAndMode(int fd, archive_entry* entry) {
+  static absl::Status SetAttributes(int fd, archive_entry* entry) {
     // Owner first: chown(2) clears the set-user-ID bit.
     if (fchown(fd, archive_entry_uid(entry), archive_entry_gid(entry)) != 0 ||
         fchmod(fd, archive_entry_perm(entry) & 07777) != 0) {
       return ErrnoStatus(errno, "set owner and mode");
     }
-    const timespec times[2] = {{0, UTIME_OMIT},
-                               {archive_entry_mtime(entry), archive_entry_mtime_nsec(entry)}};
-    futimens(fd, times);
     const char* xattr_name = nullptr;
     const void* value = nullptr;
     size_t size = 0;
     archive_entry_xattr_reset(entry);
     while (archive_entry_xattr_next(entry, &xattr_name, &value, &size) == ARCHIVE_OK) {
-      // Only what programs rely on: an image must not speak to overlayfs itself.
-      if (absl::string_view(xattr_name) == "security.capability") {
-        fsetxattr(fd, xattr_name, value, size, 0);
-      }
+      if (IsImageXattr(xattr_name)) fsetxattr(fd, xattr_name, value, size, 0);
     }
     return absl::OkStatus();
   }
 
-  UniqueFd root_;
-  int64_t size_bytes_ = 0;
+  absl::Status AddWhiteouts(const std::string& dir, const std::set<std::string>& leaves) {
+    SKIFF_ASSIGN_OR_RETURN(UniqueFd fd, OpenIn(""));
+    std::string walked;
+    for (const absl::string_view view : absl::StrSplit(dir, '/', absl::SkipEmpty())) {
+      const std::string part(view);
+      absl::StrAppend(&walked, walked.empty() ? "" : "/", part);
+      if (!MakeImplicitDirectory(fd.get(), part, walked) && errno != EEXIST) {
+        return ErrnoStatus(errno, walked);
+      }
+      const int next = openat(fd.get(), part.c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+      // This layer has replaced or deleted the directory, which hides all that was in it.
+      if (next < 0 && (errno == ENOTDIR || errno == ELOOP)) return absl::OkStatus();
+      if (next < 0) return ErrnoStatus(errno, walked);
+      fd = UniqueFd(next);
+    }
+    for (const std::string& leaf : leaves) {
+      SKIFF_RETURN_IF_ERROR(leaf == kOpaqueMarker
+                                ? MarkOpaque(fd.get())
+                                : Hide(fd.get(), dir, leaf.substr(kWhiteoutPrefix.size())));
+    }
+    // Overlayfs lists the whiteouts of a directory that exists in one layer only, unless the
+    // directory has an origin.
+    fsetxattr(fd.get(), "trusted.overlay.origin", "", 0, 0);
+    return absl::OkStatus();
+  }
+
+  absl::Status Hide(int parent, const std::string& dir, const std::string& leaf) {
+    if (mknodat(parent, leaf.c_str(), S_IFCHR, makedev(0, 0)) == 0) return absl::OkStatus();
+    if (errno != EEXIST) return ErrnoStatus(errno, "make a whiteout");
+    // The layer has an entry of that name. A directory must not merge with the deleted one.
+    const UniqueFd fd(openat(parent, leaf.c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    layer_->implicit_dirs.erase(dir.empty() ? leaf : absl::StrCat(dir, "/", leaf));
+    return fd.valid() ? MarkOpaque(fd.get()) : absl::OkStatus();
+  }
+
+  const UniqueFd root_;
+  UnpackedLayer* const layer_;
+  UniqueFd parent_;  // Of the previous entry; the next one is usually beside it.
+  std::string parent_name_;
+  bool parent_stale_ = false;
+  std::map<std::string, std::set<std::string>> whiteouts_;  // By directory; parents sort first.
+  std::map<std::string, timespec> directory_times_;
 };
 
 }  // namespace
 
-absl::StatusOr<UnpackedLayer> UnpackLayer(const std::string& tar_path, const std::string& dir) {
-  Inflater inflater;
-  archive* raw = inflater.raw.get();
-  archive_read_support_filter_gzip(raw);
-  archive_read_support_filter_zstd(raw);
-  archive_read_support_format_raw(raw);
-  archive_read_support_format_empty(raw);
-  archive_entry* entry = nullptr;
-  if (archive_read_open_filename(raw, tar_path.c_str(), 1 << 16) != ARCHIVE_OK ||
-      archive_read_next_header(raw, &entry) != ARCHIVE_OK) {
-    return Broken(raw, "layer");
-  }
-  const ArchivePtr tar(archive_read_new());
-  archive_read_support_format_tar(tar.get());
-  archive_read_support_format_empty(tar.get());
-  if (archive_read_open2(tar.get(), &inflater, nullptr, &Inflater::Read, nullptr, nullptr) !=
-      ARCHIVE_OK) {
-    return Broken(tar.get(), "layer");
-  }
+absl::StatusOr<UnpackedLayer> UnpackLayer(const ByteSource& tar, const std::string& dir,
+                                          const TarProgress& progress) {
   UniqueFd root(open(dir.c_str(), O_DIRECTORY | O_CLOEXEC));
   if (!root.valid()) return ErrnoStatus(errno, dir);
-  Unpacker unpacker(std::move(root));
-  int result = ARCHIVE_OK;
-  while ((result = archive_read_next_header(tar.get(), &entry)) == ARCHIVE_OK ||
-         result == ARCHIVE_WARN) {
-    SKIFF_RETURN_IF_ERROR(unpacker.Add(tar.get(), entry));
-  }
-  if (result != ARCHIVE_EOF) return Broken(tar.get(), "layer");
-  // The digest covers what may follow the tar's end marker, too.
-  const void* rest = nullptr;
-  la_ssize_t n = 0;
-  while ((n = Inflater::Read(tar.get(), &inflater, &rest)) > 0) {
-  }
-  if (n < 0) return Broken(tar.get(), "layer");
-  return UnpackedLayer{inflater.sha.Finish(), unpacker.size_bytes()};
+  UnpackedLayer layer;
+  Unpacker unpacker(std::move(root), &layer);
+  const auto add = [&](archive* reader, archive_entry* entry) {
+    return unpacker.Add(reader, entry);
+  };
+  SKIFF_ASSIGN_OR_RETURN(layer.diff_id, ReadTar(tar, progress, add));
+  SKIFF_RETURN_IF_ERROR(unpacker.Finish());
+  return layer;
 }
 
 }  // namespace skiff::runtime

@@ -15,13 +15,13 @@
 #include "base/status.h"
 #include "runtime/linux/capabilities.h"
 #include "runtime/linux/mounts.h"
+#include "runtime/linux/overlay.h"
 #include "runtime/sysctls.h"
 
 namespace skiff::runtime {
 namespace {
 
 constexpr char kDefaultPath[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-constexpr size_t kMountDataLimit = 4095;  // One page, with its zero byte (mount(2)).
 
 // What Kubernetes hides of /proc and /sys, or shows read-only (its procMount Default).
 constexpr const char* kMasked[] = {"/proc/acpi",
@@ -49,33 +49,6 @@ constexpr DeviceNode kDevices[] = {{"/dev/null", 1, 3},    {"/dev/zero", 1, 5},
                                    {"/dev/urandom", 1, 9}, {"/dev/tty", 5, 0}};
 
 std::string Flags(unsigned long flags) { return absl::StrCat(flags); }
-
-absl::Status AddOverlay(const Image& image, const std::string& dir, Script* script) {
-  std::vector<std::string> parts = {"/upper", "/work"};
-  std::vector<std::string> lowers(image.layer_dirs.rbegin(), image.layer_dirs.rend());
-  if (lowers.empty()) {
-    parts.push_back("/empty");
-    lowers.push_back(dir + "/empty");
-  }
-  for (const std::string& part : parts) {
-    if (mkdir((dir + part).c_str(), 0755) != 0 && errno != EEXIST) {
-      return ErrnoStatus(errno, dir + part);
-    }
-  }
-  const std::string data = absl::StrCat("lowerdir=", absl::StrJoin(lowers, ":"), ",upperdir=", dir,
-                                        "/upper,workdir=", dir, "/work,volatile");
-  if (data.size() > kMountDataLimit) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the image has ", lowers.size(),
-                     " layers, more than one overlay mount can name: squash it, or use a shorter "
-                     "data directory"));
-  }
-  // Over its own directory, which nobody sees so but the container's mount namespace. What the
-  // container wrote need not outlive the machine: volatile, for without it each container's end
-  // writes out the whole file system below (overlayfs.rst, "Volatile mount").
-  script->Step({"mount", "overlay", dir, "overlay", "0", data});
-  return absl::OkStatus();
-}
 
 // The root of an overlay has the mode of its upper directory, which Skiff's umask must not narrow.
 absl::Status MakeUpperDirectory(const std::string& dir) {

@@ -1,10 +1,5 @@
 #include "runtime/linux/user.h"
 
-#include <fcntl.h>
-#include <linux/openat2.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <limits>
 
@@ -12,29 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
-#include "base/unique_fd.h"
+#include "runtime/image/layer_stack.h"
 
 namespace skiff::runtime {
 namespace {
 
 constexpr size_t kMaxFile = 1 << 20;
-
-// The file as the topmost layer that has it shows it. Links resolve within that layer.
-std::string ReadFromImage(const Image& image, const char* path) {
-  for (auto layer = image.layer_dirs.rbegin(); layer != image.layer_dirs.rend(); ++layer) {
-    const UniqueFd root(open(layer->c_str(), O_DIRECTORY | O_PATH | O_CLOEXEC));
-    open_how how{};
-    how.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK;
-    how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS;
-    const UniqueFd fd(static_cast<int>(syscall(SYS_openat2, root.get(), path, &how, sizeof how)));
-    if (!fd.valid()) continue;
-    std::string out(kMaxFile, '\0');
-    const ssize_t n = read(fd.get(), out.data(), out.size());
-    out.resize(n > 0 ? static_cast<size_t>(n) : 0);
-    return out;
-  }
-  return "";
-}
 
 // The line of a colon-separated table whose field `column` is `value`.
 std::vector<std::string> Row(const std::string& table, size_t column, absl::string_view value) {
@@ -72,8 +50,8 @@ void AddMemberships(const std::string& table, const std::string& name,
 absl::StatusOr<User> ResolveUser(const ContainerSpec& container, const Image& image) {
   const std::pair<std::string, std::string> written =
       absl::StrSplit(image.user, absl::MaxSplits(':', 1));
-  const std::string passwd = ReadFromImage(image, "etc/passwd");
-  const std::string group = ReadFromImage(image, "etc/group");
+  const std::string passwd = ReadLayeredFile(image.layer_dirs, "etc/passwd", kMaxFile);
+  const std::string group = ReadLayeredFile(image.layer_dirs, "etc/group", kMaxFile);
   User user;
   std::vector<std::string> row;
   if (container.uid) {

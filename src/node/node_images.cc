@@ -1,0 +1,183 @@
+// The kubelet's image pulls: imagePullPolicy, pull secrets, events, and garbage collection.
+//
+// The action that starts a container first checks the store (CheckImage). Only if the image is not
+// there for every pod does a pull begin, on a thread of its own. The pod is not busy meanwhile, so
+// it can be deleted or given another image, which cancels the pull.
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "node/node.h"
+#include "node/registries_file.h"
+#include "runtime/image/image_puller.h"
+
+namespace skiff::node {
+namespace {
+
+constexpr absl::Duration kImageCollectionInterval = absl::Minutes(1);
+
+// Returns OK if the container may start from the store, kNotFound if the registry must be asked.
+absl::Status CheckStoredImage(const runtime::ImageStore& store, const corev1::Container& container,
+                              const std::vector<runtime::RegistryCredential>& credentials) {
+  SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, store.Find(container.image()));
+  if (!image.pulled) return absl::OkStatus();  // An image from a file is used under every policy.
+  if (container.image_pull_policy() == "Always" || !runtime::MayUseImage(image, credentials)) {
+    return absl::NotFoundError("the registry must be asked");
+  }
+  store.MarkUsed(image.id);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+struct Node::ImagePull {
+  std::string image;
+  bool done = false;
+  bool asked_registry = false;
+  // Is shared with the pull's thread, which may outlive this.
+  std::shared_ptr<http::Cancellation> cancellation = std::make_shared<http::Cancellation>();
+
+  ~ImagePull() { cancellation->Cancel(); }
+};
+
+runtime::ImagePuller* Node::PullerOf(const Pod& pod) const {
+  const auto found = options_.image_pullers.find(std::string(pod.runtime->name()));
+  return found == options_.image_pullers.end() ? nullptr : found->second;
+}
+
+bool Node::WaitsForImage(Pod& pod, const PodPlan& plan) {
+  if (plan.whole_pod) pod.pulls.clear();
+  std::erase_if(pod.pulls, [&](const auto& entry) {
+    const ContainerPtr container = FindSpec(pod.object->As<corev1::Pod>(), entry.first);
+    return container == nullptr || container->image() != entry.second->image;
+  });
+  const auto pull = pod.pulls.find(plan.container);
+  return plan.action == PodPlan::Action::kStartContainer && pull != pod.pulls.end() &&
+         !pull->second->done;
+}
+
+std::function<absl::Status(const corev1::Container&)> Node::ImageCheck(
+    const Pod& pod, const std::string& container) const {
+  runtime::ImagePuller* const puller = pod.pulls.contains(container) ? nullptr : PullerOf(pod);
+  return [puller](const corev1::Container& spec) {
+    return puller == nullptr ? absl::OkStatus() : CheckStoredImage(*puller->store(), spec, {});
+  };
+}
+
+bool Node::BeginPull(const std::string& uid, const PodPlan& plan) {
+  const PodPtr pod = Find(uid);
+  // After a pull the image was removed again: that counts as a failure, with its back-off.
+  if (!running_ || PullerOf(*pod) == nullptr || pod->pulls.erase(plan.container) > 0) return false;
+  const auto& typed = pod->object->As<corev1::Pod>();
+  const auto pull = std::make_shared<ImagePull>();
+  pull->image = FindSpec(typed, plan.container)->image();
+  pod->pulls[plan.container] = pull;
+  std::vector<std::string> names;
+  for (const corev1::LocalObjectReference& secret : typed.spec().image_pull_secrets()) {
+    if (!secret.name().empty()) names.push_back("secrets/" + secret.name());
+  }
+  FetchReferences(pod->object, names,
+                  [this, alive = alive_, uid, plan, names,
+                   weak = std::weak_ptr(pull)](const absl::StatusOr<References>& found) {
+                    if (!*alive || weak.expired() || !running_) return;
+                    const PodPtr now = Find(uid);
+                    if (now == nullptr || now->object == nullptr) return;
+                    std::vector<api::ObjectPtr> secrets;
+                    std::vector<std::string> missing;
+                    for (const std::string& name : names) {
+                      if (found.ok() && found->at(name) != nullptr) {
+                        secrets.push_back(found->at(name));
+                      } else {
+                        missing.push_back(name.substr(name.find('/') + 1));
+                      }
+                    }
+                    if (!missing.empty()) {
+                      Say(*now, "Warning", "FailedToRetrieveImagePullSecret",
+                          absl::StrCat("Unable to retrieve some image pull secrets (",
+                                       absl::StrJoin(missing, ", "),
+                                       "); attempting to pull the image may not succeed."));
+                    }
+                    RunPull(uid, plan, secrets);
+                  });
+  return true;
+}
+
+void Node::RunPull(const std::string& uid, const PodPlan& plan,
+                   const std::vector<api::ObjectPtr>& secrets) {
+  const PodPtr pod = Find(uid);
+  const std::shared_ptr<ImagePull>& pull = pod->pulls.at(plan.container);
+  // Runs `task` on the loop, unless the pull was dropped meanwhile.
+  const auto on_loop = [this, alive = alive_, loop = loop_, uid,
+                        weak = std::weak_ptr(pull)](std::function<void(Pod&, ImagePull&)> task) {
+    loop->Post([this, alive, uid, weak, task = std::move(task)] {
+      const std::shared_ptr<ImagePull> current = weak.lock();
+      const PodPtr now = *alive && current != nullptr ? Find(uid) : nullptr;
+      if (now != nullptr && now->object != nullptr) task(*now, *current);
+    });
+  };
+  hooks_pool_.Run([this, on_loop, uid, plan, secrets, puller = PullerOf(*pod),
+                   container = *FindSpec(pod->object->As<corev1::Pod>(), plan.container),
+                   cancellation = pull->cancellation, clock = &loop_->clock()] {
+    runtime::PullRequest request;
+    request.image = container.image();
+    if (const auto name = ParseReference(request.image); name.ok()) {
+      request.credentials = CredentialsFor(*name, secrets);
+    }
+    absl::Status status = CheckStoredImage(*puller->store(), container, request.credentials);
+    std::string pulled;
+    if (!status.ok() && container.image_pull_policy() != "Never") {
+      on_loop([this, plan](Pod& now, ImagePull& current) {
+        current.asked_registry = true;
+        Say(now, "Normal", "Pulling", "Pulling image \"" + current.image + "\"", plan.container);
+      });
+      const absl::Duration began = clock->Monotonic();
+      const auto image = puller->Pull(request, cancellation.get());
+      const absl::Duration took = absl::Trunc(clock->Monotonic() - began, absl::Milliseconds(1));
+      status = image.status();
+      if (image.ok()) {
+        pulled = absl::StrCat("Successfully pulled image \"", request.image, "\" in ",
+                              absl::FormatDuration(took), " (", absl::FormatDuration(took),
+                              " including waiting). Image size: ", image->size_bytes, " bytes.");
+      }
+    }
+    on_loop([this, uid, plan, status, pulled](Pod& now, ImagePull& current) {
+      current.done = true;
+      if (!pulled.empty()) Say(now, "Normal", "Pulled", pulled, plan.container);
+      if (!status.ok()) {
+        now.pulls.erase(plan.container);
+        OnStartFailure(uid, plan, absl::NotFoundError(status.message()));
+      }
+      Sync(uid);
+    });
+  });
+}
+
+void Node::FinishPull(Pod& pod, const corev1::Container& container) {
+  const auto pull = pod.pulls.extract(container.name());
+  if (pod.runtime->name() != "linux" || (pull && pull.mapped()->asked_registry)) return;
+  Say(pod, "Normal", "Pulled",
+      absl::StrCat("Container image \"", container.image(),
+                   "\" already present on machine and can be accessed by the pod"),
+      container.name());
+}
+
+void Node::CollectImages() {
+  const absl::Duration now = loop_->clock().Monotonic();
+  for (const auto& entry : options_.image_pullers) {
+    runtime::ImagePuller* const puller = entry.second;
+    if (now < next_image_collection_ || !puller->DiskIsFilling()) continue;
+    next_image_collection_ = now + kImageCollectionInterval;
+    hooks_pool_.Run([puller, logger = logger_] {
+      const auto removed = puller->CollectGarbage();
+      if (!removed.ok()) {
+        logger.Error("cannot remove unused images: %s", removed.status().message());
+        return;
+      }
+      for (const runtime::Image& image : *removed) {
+        logger.Warning("the disk is more than 85%% full: removed the unused image %s",
+                       image.references.empty() ? image.id : image.references.front());
+      }
+    });
+  }
+}
+
+}  // namespace skiff::node

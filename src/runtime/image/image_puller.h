@@ -1,0 +1,66 @@
+// Pulls images from registries into an ImageStore, and collects unused ones when the disk fills.
+//
+// Threads: any, also several at once; every call but DiskIsFilling blocks. It starts threads only
+// while a pull runs. The store outlives it.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/mutex.h"
+#include "runtime/image/image_store.h"
+#include "runtime/image/layer_fetch.h"
+#include "runtime/image/registry_config.h"
+
+namespace skiff::runtime {
+
+struct PullRequest {
+  std::string image;
+  // From the pod's pull secrets. They are tried in order, and then the node's own.
+  std::vector<RegistryCredential> credentials;
+  PullProgress progress;  // Optional.
+};
+
+class ImagePuller {
+ public:
+  ImagePuller(ImageStore* store, RegistryConfig config)
+      : store_(store), config_(std::move(config)) {}
+
+  // Asks the mirrors and the registry what the name means now, and downloads what the store lacks.
+  // Concurrent pulls of one name share the work. The error names each endpoint with its failure,
+  // and nothing of the image stays. kInvalidArgument: also a malformed name; kCancelled.
+  absl::StatusOr<Image> Pull(const PullRequest& request, http::Cancellation* cancellation);
+
+  // Whether the store's file system is more than 85% full.
+  bool DiskIsFilling() const;
+  // Removes pulled images that were not used for two minutes, the least recently used first, until
+  // the file system is less than 80% full. Returns them.
+  absl::StatusOr<std::vector<Image>> CollectGarbage();
+
+  ImageStore* store() const { return store_; }
+
+ private:
+  struct Flight;
+
+  absl::StatusOr<Image> PullFromAny(const ImageReference& image, const PullRequest& request,
+                                    http::Cancellation* cancellation);
+  absl::StatusOr<Image> PullFrom(const RegistryEndpoint& endpoint, const ImageReference& image,
+                                 const PullRequest& request, http::Cancellation* cancellation);
+  // Whether trying again may help after `error`; it may have made room for that.
+  bool MayRetryAfter(const absl::Status& error);
+
+  ImageStore* const store_;
+  const RegistryConfig config_;
+  const SystemClock clock_;  // The store's times of last use are the file system's.
+  Mutex mutex_;
+  CondVar finished_;
+  std::map<std::string, std::shared_ptr<Flight>> flights_ ABSL_GUARDED_BY(mutex_);  // By name.
+};
+
+// Whether a pod that has `credentials` may use the stored image without asking its registry.
+bool MayUseImage(const Image& image, const std::vector<RegistryCredential>& credentials);
+
+}  // namespace skiff::runtime

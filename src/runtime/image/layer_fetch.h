@@ -1,0 +1,37 @@
+// Downloads the layers of an image, several at once. Each is hashed, decompressed and unpacked as
+// it arrives; the compressed blob never touches the disk.
+//
+// Threads: any; blocks, and starts up to nine threads that end before it returns.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "runtime/image/registry_session.h"
+#include "runtime/image/staging.h"
+
+namespace skiff::runtime {
+
+struct LayerToFetch {
+  Descriptor blob;
+  std::string diff_id;
+};
+
+struct LayerProgress {
+  std::string digest;
+  int64_t received_bytes = 0;
+  int64_t total_bytes = 0;
+  bool complete = false;  // Verified and unpacked.
+};
+// Is called on the downloading threads, several at once.
+using PullProgress = std::function<void(const LayerProgress&)>;
+
+// Unpacks the layers into `staging`. The first failure stops the others. `progress` may be empty.
+// kResourceExhausted: the disk is full, or nearly; kOutOfRange: a layer expands beyond its limit;
+// and the errors of RegistrySession and Staging.
+absl::Status FetchLayers(RegistrySession* session, std::vector<LayerToFetch> layers,
+                         const Staging& staging, const PullProgress& progress,
+                         http::Cancellation* cancellation);
+
+}  // namespace skiff::runtime

@@ -1,0 +1,32 @@
+// The file tree that a stack of unpacked layers shows, worked out without mounting it. Every list
+// of layers here is lowest first.
+//
+// Threads: any; blocks on disk.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace skiff::runtime {
+
+// Returns the layers that contribute to the tree. A repeated layer counts at its highest position:
+// overlayfs refuses a directory twice. Layers below an opaque root are left out: overlayfs ignores
+// that mark on a root.
+std::vector<std::string> VisibleLayers(const std::vector<std::string>& layer_dirs);
+
+// Returns at most `max_bytes` of the regular file at `path`, or "" if there is none. Symbolic links
+// resolve across layers and never leave the image.
+std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::string_view path,
+                            size_t max_bytes);
+
+// A directory that a layer only implies keeps the owner and mode that it has below, but overlayfs
+// shows those of the highest layer. This makes `dir` a layer of such directories with the right
+// attributes, to be stacked on top. The implicit directories of a layer are read from
+// "<layer>.implicit", separated by NUL. Returns false, and makes nothing, if none is needed.
+absl::StatusOr<bool> BuildParentsLayer(const std::vector<std::string>& layer_dirs,
+                                       const std::string& dir);
+
+}  // namespace skiff::runtime

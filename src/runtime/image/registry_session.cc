@@ -1,0 +1,358 @@
+#include "runtime/image/registry_session.h"
+
+#include <re2/re2.h>
+#include <simdjson.h>
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "base/status.h"
+#include "runtime/image/digest.h"
+
+namespace skiff::runtime {
+namespace {
+
+constexpr size_t kMaxManifestBytes = 4 << 20;
+constexpr int kMaxRedirects = 10;
+constexpr int kMaxAttempts = 3;  // In a row without progress.
+constexpr absl::Duration kStallTimeout = absl::Seconds(60);
+constexpr absl::Duration kSmallRequestTimeout = absl::Minutes(2);
+constexpr absl::Duration kFirstRetryDelay = absl::Milliseconds(250);
+constexpr absl::Duration kLongestRetryAfter = absl::Seconds(10);
+constexpr char kManifestTypes[] =
+    "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
+    "application/vnd.docker.distribution.manifest.list.v2+json, "
+    "application/vnd.docker.distribution.manifest.v2+json";
+
+absl::Status PullCancelled() { return absl::CancelledError("the pull was cancelled"); }
+
+std::string QueryEscaped(absl::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    if (absl::ascii_isalnum(c) || absl::StrContains("-._~", c)) {
+      out += c;
+    } else {
+      absl::StrAppendFormat(&out, "%%%02X", static_cast<unsigned char>(c));
+    }
+  }
+  return out;
+}
+
+std::string RegistryMessage(const std::string& body) {
+  simdjson::dom::parser parser;
+  const auto root = parser.parse(body);
+  std::string_view text = body;
+  for (const char* pointer : {"/errors/0/message", "/details", "/message"}) {
+    if (root.at_pointer(pointer).get(text) == simdjson::SUCCESS) break;
+  }
+  std::string out(text.substr(0, 300));
+  std::replace_if(
+      out.begin(), out.end(), [](char c) { return !absl::ascii_isprint(c); }, ' ');
+  absl::RemoveExtraAsciiWhitespace(&out);
+  return out;
+}
+
+absl::Status RegistryError(const http::ClientResponse& response) {
+  const std::string message = RegistryMessage(response.body);
+  const std::string text =
+      absl::StrCat("status ", response.status, message.empty() ? "" : ": ", message);
+  if (response.status == 404) return absl::NotFoundError("not found: " + text);
+  if (response.status == 400) return absl::UnimplementedError(text);
+  if (response.status == 429) return absl::UnavailableError("too many requests: " + text);
+  if (response.status != 401 && response.status != 403) return absl::UnavailableError(text);
+  return absl::PermissionDeniedError(absl::StrCat(
+      "access denied: ", text,
+      " (check the image's name, and the credentials in imagePullSecrets or --registries)"));
+}
+
+// Prefers a Bearer challenge where there are several.
+std::string ChallengeOf(const http::ClientResponse& response) {
+  std::string out;
+  for (const auto& [name, value] : response.headers) {
+    if (!absl::EqualsIgnoreCase(name, "WWW-Authenticate")) continue;
+    if (absl::StartsWithIgnoreCase(value, "Bearer")) return value;
+    if (absl::StartsWithIgnoreCase(value, "Basic")) out = value;
+  }
+  return out;
+}
+
+// RFC 9110, section 11.2.
+std::map<std::string, std::string> ChallengeParameters(const std::string& challenge) {
+  static const RE2* const kParameter = new RE2(R"re((\w+)\s*=\s*(?:"([^"]*)"|([^\s,]*)))re");
+  std::map<std::string, std::string> out;
+  re2::StringPiece rest(challenge);
+  std::string name;
+  std::string quoted;
+  std::string bare;
+  while (RE2::FindAndConsume(&rest, *kParameter, &name, &quoted, &bare)) {
+    out.emplace(absl::AsciiStrToLower(name), quoted + bare);
+  }
+  return out;
+}
+
+std::string BasicAuthorization(const RegistryCredential& credential) {
+  if (credential.username.empty() && credential.password.empty()) return "";
+  return "Basic " + absl::Base64Escape(absl::StrCat(credential.username, ":", credential.password));
+}
+
+// Passwords go by GET, because some token services refuse the OAuth 2 POST that an identity token
+// needs.
+http::ClientRequest TokenRequest(std::map<std::string, std::string> challenge,
+                                 const std::string& repository,
+                                 const RegistryCredential& credential) {
+  if (challenge["scope"].empty()) challenge["scope"] = "repository:" + repository + ":pull";
+  std::string form = "scope=" + QueryEscaped(challenge["scope"]);
+  if (!challenge["service"].empty()) form += "&service=" + QueryEscaped(challenge["service"]);
+  http::ClientRequest request;
+  request.url = challenge["realm"];
+  request.timeout = kSmallRequestTimeout;
+  request.max_body_bytes = kMaxManifestBytes;
+  if (credential.identity_token.empty()) {
+    absl::StrAppend(&request.url, absl::StrContains(request.url, '?') ? "&" : "?", form);
+    return request;
+  }
+  request.method = "POST";
+  request.headers = {{"Content-Type", "application/x-www-form-urlencoded"}};
+  request.body = absl::StrCat(form, "&grant_type=refresh_token&client_id=skiff&refresh_token=",
+                              QueryEscaped(credential.identity_token));
+  return request;
+}
+
+http::ClientOptions RegistryClientOptions(const RegistryEndpoint& endpoint) {
+  http::ClientOptions options;
+  options.tls = endpoint.settings.tls;
+  options.tls.trust_host_cas = true;  // Token services and object storage have public certificates.
+  options.proxy_from_environment = true;
+  return options;
+}
+
+// A blob's bytes across the responses that carry them.
+struct BlobDownload {
+  const Descriptor& blob;
+  absl::FunctionRef<void(absl::string_view)> sink;
+  Sha256 sha{};
+  int64_t received = 0;
+  int64_t skip = 0;  // What the current response repeats.
+  absl::Status refusal{};
+
+  bool OnHead(const http::ClientResponse& head) {
+    int64_t start = 0;
+    if (head.status == 206 &&
+        (!RE2::PartialMatch(head.Header("Content-Range"), R"(^bytes (\d+)-)", &start) ||
+         start > received)) {
+      refusal = absl::InvalidArgumentError("the registry sent a range that was not asked for");
+    }
+    skip = received - start;
+    return head.status == 200 || head.status == 206;
+  }
+
+  bool OnData(absl::string_view data) {
+    if (!refusal.ok()) return false;
+    const int64_t skipped = std::min(skip, static_cast<int64_t>(data.size()));
+    data.remove_prefix(static_cast<size_t>(skipped));
+    skip -= skipped;
+    received += static_cast<int64_t>(data.size());
+    if (received > blob.size) {
+      refusal = absl::InvalidArgumentError(
+          absl::StrCat("the registry sent more than the ", blob.size, " bytes in its manifest"));
+      return false;
+    }
+    sha.Update(data);
+    sink(data);
+    return true;
+  }
+};
+
+absl::Status CheckReceivedDigest(const std::string& got, const std::string& expected) {
+  if (got == expected) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("digest mismatch: the registry sent ", got, " for ", expected));
+}
+
+}  // namespace
+
+RegistrySession::RegistrySession(RegistryEndpoint endpoint, RegistryCredential credential)
+    : endpoint_(std::move(endpoint)),
+      credential_(std::move(credential)),
+      client_(RegistryClientOptions(endpoint_)) {}
+
+http::ClientRequest RegistrySession::RequestFor(absl::string_view kind,
+                                                const std::string& reference) const {
+  http::ClientRequest request;
+  request.url = absl::StrCat(endpoint_.url, "/", endpoint_.repository, "/", kind, "/", reference,
+                             endpoint_.query);
+  request.stall_timeout = kStallTimeout;
+  request.max_body_bytes = kMaxManifestBytes;
+  if (kind == "manifests") {
+    request.headers = {{"Accept", kManifestTypes}};
+    request.timeout = kSmallRequestTimeout;
+  }
+  return request;
+}
+
+RegistrySession::Response RegistrySession::SendFollowing(http::ClientRequest request,
+                                                         const std::string& authorization,
+                                                         const http::BodyStream& stream,
+                                                         http::Cancellation* cancellation,
+                                                         bool* elsewhere) {
+  SKIFF_ASSIGN_OR_RETURN(const http::UrlOrigin first, http::OriginOf(request.url));
+  for (int redirects = 0; redirects <= kMaxRedirects; ++redirects) {
+    SKIFF_ASSIGN_OR_RETURN(const http::UrlOrigin origin, http::OriginOf(request.url));
+    *elsewhere = origin != first;
+    http::ClientRequest hop = request;
+    if (!*elsewhere && !authorization.empty()) {
+      hop.headers.emplace_back("Authorization", authorization);
+    }
+    Response response = client_.Do(std::move(hop), stream, cancellation);
+    if (absl::IsResourceExhausted(response.status())) {
+      return absl::InvalidArgumentError(response.status().message());
+    }
+    if (!response.ok()) return redirects > 0 ? Annotate(response.status(), origin.host) : response;
+    const std::string location = response->Header("Location");
+    // The body of a POST holds a credential.
+    if (response->status / 100 != 3 || location.empty() || !request.body.empty()) return response;
+    SKIFF_ASSIGN_OR_RETURN(request.url, http::ResolveUrl(request.url, location));
+  }
+  return absl::InvalidArgumentError(absl::StrCat("stopped after ", kMaxRedirects, " redirects"));
+}
+
+absl::StatusOr<std::string> RegistrySession::AnswerChallenge(http::Cancellation* cancellation) {
+  if (absl::StartsWithIgnoreCase(challenge_, "Basic")) return BasicAuthorization(credential_);
+  if (!credential_.registry_token.empty()) return "Bearer " + credential_.registry_token;
+  const http::ClientRequest request =
+      TokenRequest(ChallengeParameters(challenge_), endpoint_.repository, credential_);
+  const std::string basic = request.body.empty() ? BasicAuthorization(credential_) : "";
+  const std::string context = "token service " + request.url.substr(0, request.url.find('?'));
+  if (absl::StartsWith(endpoint_.url, "https:") && (!basic.empty() || !request.body.empty()) &&
+      !absl::StartsWithIgnoreCase(request.url, "https:")) {
+    return absl::InvalidArgumentError(context + ": credentials are not sent without TLS");
+  }
+  bool elsewhere = false;
+  const Response response = SendFollowing(request, basic, {}, cancellation, &elsewhere);
+  if (!response.ok()) return Annotate(response.status(), context);
+  if (response->status != 200) return Annotate(RegistryError(*response), context);
+  simdjson::dom::parser parser;
+  const auto root = parser.parse(response->body);
+  std::string_view token;
+  if ((root["token"].get(token) != simdjson::SUCCESS || token.empty()) &&
+      root["access_token"].get(token) != simdjson::SUCCESS) {
+    return absl::InvalidArgumentError(context + ": the response holds no token");
+  }
+  int64_t seconds = 0;
+  if (root["expires_in"].get(seconds) != simdjson::SUCCESS || seconds <= 0) seconds = 60;
+  expires_ = clock_.Monotonic() + absl::Seconds(seconds) * 0.8;
+  return "Bearer " + std::string(token);
+}
+
+RegistrySession::Response RegistrySession::SendAuthorized(const http::ClientRequest& request,
+                                                          const http::BodyStream& stream,
+                                                          http::Cancellation* cancellation) {
+  std::string used;
+  {
+    const MutexLock lock(&mutex_);
+    if (clock_.Monotonic() >= expires_) {
+      SKIFF_ASSIGN_OR_RETURN(authorization_, AnswerChallenge(cancellation));
+    }
+    used = authorization_;
+  }
+  bool elsewhere = false;
+  Response response = SendFollowing(request, used, stream, cancellation, &elsewhere);
+  if (!response.ok() || elsewhere) return response;
+  // ECR Public answers 400 to an expired token.
+  const bool stale = response->status == 400 && absl::StartsWith(used, "Bearer ");
+  if (response->status != 401 && !stale) return response;
+  {
+    const MutexLock lock(&mutex_);
+    if (std::string challenge = ChallengeOf(*response); !challenge.empty()) challenge_ = challenge;
+    if (challenge_.empty()) return response;
+    if (authorization_ == used) {  // Otherwise another download has renewed it already.
+      SKIFF_ASSIGN_OR_RETURN(authorization_, AnswerChallenge(cancellation));
+    }
+    if (authorization_ == used) return response;
+    used = authorization_;
+  }
+  return SendFollowing(request, used, stream, cancellation, &elsewhere);
+}
+
+RegistrySession::Response RegistrySession::SendWithRetries(const http::ClientRequest& request,
+                                                           const http::BodyStream& stream,
+                                                           http::Cancellation* cancellation) {
+  absl::Duration delay = kFirstRetryDelay;
+  for (int attempt = 1;; ++attempt, delay *= 2) {
+    Response response = SendAuthorized(request, stream, cancellation);
+    if (!response.ok() || attempt == kMaxAttempts ||
+        (response->status != 429 && response->status < 500)) {
+      return response;
+    }
+    if (int64_t seconds = 0; absl::SimpleAtoi(response->Header("Retry-After"), &seconds)) {
+      delay = std::max(delay, absl::Seconds(seconds));
+    }
+    if (delay > kLongestRetryAfter) return response;  // The kubelet's back-off takes over.
+    if (!cancellation->Sleep(delay)) return PullCancelled();
+  }
+}
+
+absl::StatusOr<std::string> RegistrySession::ResolveDigest(const std::string& reference,
+                                                           http::Cancellation* cancellation) {
+  http::ClientRequest request = RequestFor("manifests", reference);
+  request.method = "HEAD";
+  SKIFF_ASSIGN_OR_RETURN(const http::ClientResponse response,
+                         SendAuthorized(request, {}, cancellation));
+  if (response.status != 200) return "";
+  if (IsSha256Digest(reference)) return reference;
+  const std::string digest = response.Header("Docker-Content-Digest");
+  return IsSha256Digest(digest) ? digest : "";
+}
+
+absl::StatusOr<std::string> RegistrySession::GetManifest(const std::string& reference,
+                                                         http::Cancellation* cancellation) {
+  SKIFF_ASSIGN_OR_RETURN(http::ClientResponse response,
+                         SendWithRetries(RequestFor("manifests", reference), {}, cancellation));
+  if (response.status != 200) return RegistryError(response);
+  // The digest of a signed schema 1 manifest is not that of its bytes; it gets its own error.
+  SKIFF_RETURN_IF_ERROR(ParseManifest(response.body).status());
+  if (IsSha256Digest(reference)) {
+    SKIFF_RETURN_IF_ERROR(CheckReceivedDigest(DigestOf(response.body), reference));
+  }
+  return std::move(response.body);
+}
+
+absl::Status RegistrySession::GetBlob(const Descriptor& blob,
+                                      absl::FunctionRef<void(absl::string_view)> sink,
+                                      http::Cancellation* cancellation) {
+  if (blob.size < 0) return absl::InvalidArgumentError("the manifest does not give its size");
+  BlobDownload download{blob, sink};
+  const http::BodyStream stream{
+      [&](const http::ClientResponse& head) { return download.OnHead(head); },
+      [&](absl::string_view data) { return download.OnData(data); }};
+  for (int failures = 0; download.received < blob.size;) {
+    const int64_t before = download.received;
+    http::ClientRequest request = RequestFor("blobs", blob.digest);
+    if (before > 0) request.headers = {{"Range", absl::StrCat("bytes=", before, "-")}};
+    const Response response = SendWithRetries(request, stream, cancellation);
+    SKIFF_RETURN_IF_ERROR(download.refusal);
+    if (response.ok() && response->status != 200 && response->status != 206) {
+      return RegistryError(*response);
+    }
+    const absl::Status& broken = response.status();
+    if (!broken.ok() && !absl::IsUnavailable(broken) && !absl::IsDeadlineExceeded(broken)) {
+      return broken;
+    }
+    failures = download.received > before ? 0 : failures + 1;
+    if (failures == kMaxAttempts) {
+      return absl::UnavailableError(absl::StrCat("the download ended after ", download.received,
+                                                 " of ", blob.size, " bytes",
+                                                 broken.ok() ? "" : ": ", broken.message()));
+    }
+    if (!cancellation->Sleep(kFirstRetryDelay * failures)) return PullCancelled();
+  }
+  return CheckReceivedDigest(download.sha.Finish(), blob.digest);
+}
+
+}  // namespace skiff::runtime

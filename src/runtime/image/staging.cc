@@ -1,0 +1,74 @@
+#include "runtime/image/staging.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "base/status.h"
+#include "runtime/file_tree.h"
+#include "runtime/image/layer.h"
+
+namespace skiff::runtime {
+
+std::string DigestHex(absl::string_view digest) {
+  return std::string(absl::StripPrefix(digest, "sha256:"));
+}
+
+absl::StatusOr<std::unique_ptr<Staging>> Staging::Make(const std::string& parent) {
+  std::string path = parent + "/XXXXXX";
+  if (mkdtemp(path.data()) == nullptr) return ErrnoStatus(errno, parent);
+  UniqueFd fd(open(path.c_str(), O_DIRECTORY | O_CLOEXEC));
+  if (!fd.valid() || flock(fd.get(), LOCK_EX) != 0) return ErrnoStatus(errno, path);
+  return std::unique_ptr<Staging>(new Staging(std::move(path), std::move(fd)));
+}
+
+void Staging::RemoveAbandoned(const std::string& parent) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(parent, error), end; !error && it != end;
+       it.increment(error)) {
+    const UniqueFd fd(open(it->path().c_str(), O_RDONLY | O_CLOEXEC));
+    if (fd.valid() && flock(fd.get(), LOCK_EX | LOCK_NB) == 0) RemoveTree(it->path()).IgnoreError();
+  }
+}
+
+Staging::~Staging() { RemoveTree(path_).IgnoreError(); }
+
+absl::Status Staging::AddLayer(const std::string& diff_id, const ByteSource& tar,
+                               const TarProgress& progress) const {
+  const std::string hex = DigestHex(diff_id);
+  const std::string dir = absl::StrCat(path_, "/", hex);
+  if (mkdir(dir.c_str(), 0755) != 0) return ErrnoStatus(errno, dir);
+  SKIFF_ASSIGN_OR_RETURN(const UnpackedLayer layer, UnpackLayer(tar, dir, progress));
+  if (layer.diff_id != diff_id) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a layer has the content ", layer.diff_id, " where its image says ", diff_id));
+  }
+  SKIFF_RETURN_IF_ERROR(AddFile(hex + ".size", absl::StrCat(layer.size_bytes)));
+  return AddFile(hex + ".implicit", absl::StrJoin(layer.implicit_dirs, std::string(1, '\0')));
+}
+
+absl::Status Staging::AddFile(const std::string& name, absl::string_view content) const {
+  const UniqueFd fd(
+      openat(fd_.get(), name.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  if (!fd.valid()) return ErrnoStatus(errno, path_);
+  while (!content.empty()) {
+    const ssize_t n = write(fd.get(), content.data(), content.size());
+    if (n < 0) return ErrnoStatus(errno, path_);
+    content.remove_prefix(static_cast<size_t>(n));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Staging::Sync() const {
+  return syncfs(fd_.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, path_);
+}
+
+}  // namespace skiff::runtime

@@ -1,0 +1,47 @@
+#include "runtime/linux/overlay.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "runtime/image/layer_stack.h"
+
+namespace skiff::runtime {
+
+// The options of a mount must fit one page, and commas and colons separate them. So the layers are
+// named by short symbolic links, relative to `dir`, whatever the data directory is called.
+absl::Status AddOverlay(const Image& image, const std::string& dir, Script* script) {
+  std::vector<std::string> layers = VisibleLayers(image.layer_dirs);
+  if (!image.parents_dir.empty()) layers.push_back(image.parents_dir);
+  std::vector<std::string> directories = {"upper", "work"};
+  std::vector<std::string> lowers;
+  for (size_t i = layers.size(); i-- > 0;) {
+    const std::string link = absl::StrCat(dir, "/", lowers.emplace_back(absl::StrCat("l", i)));
+    // An earlier try of this attempt may have left it.
+    if (symlink(layers[i].c_str(), link.c_str()) != 0 &&
+        (errno != EEXIST || unlink(link.c_str()) != 0 ||
+         symlink(layers[i].c_str(), link.c_str()) != 0)) {
+      return ErrnoStatus(errno, link);
+    }
+  }
+  if (lowers.empty()) lowers.push_back(directories.emplace_back("empty"));
+  for (const std::string& name : directories) {
+    const std::string path = absl::StrCat(dir, "/", name);
+    if (mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) return ErrnoStatus(errno, path);
+  }
+  // Over its own directory, which nobody sees so but the container's mount namespace. What the
+  // container wrote need not outlive the machine: volatile, for without it each container's end
+  // writes out the whole file system below (overlayfs.rst, "Volatile mount").
+  script->Step({"cd", dir});
+  script->Step({"mount", "overlay", dir, "overlay", "0",
+                absl::StrCat("lowerdir=", absl::StrJoin(lowers, ":"),
+                             ",upperdir=upper,workdir=work,volatile")});
+  return absl::OkStatus();
+}
+
+}  // namespace skiff::runtime

@@ -1,0 +1,17 @@
+// The overlay mount that is a container's root.
+//
+// Threads: any; blocks on disk.
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "runtime/image/image_store.h"
+#include "runtime/linux/script.h"
+
+namespace skiff::runtime {
+
+// Prepares the container's directory `dir`, and adds the steps that mount the image over it.
+absl::Status AddOverlay(const Image& image, const std::string& dir, Script* script);
+
+}  // namespace skiff::runtime
