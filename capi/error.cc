@@ -1,4 +1,6 @@
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "api/codec.h"
 #include "api/errors.h"
 #include "capi/internal.h"
@@ -84,6 +86,17 @@ std::string Printable(absl::string_view text) {
   return out;
 }
 
+// " at line N" for a text of several lines, such as a manifest.
+std::string WhereNotUtf8(absl::string_view text) {
+  if (!absl::StrContains(text, '\n')) return "";
+  int number = 1;
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    if (!simdjson::validate_utf8(line.data(), line.size())) break;
+    ++number;
+  }
+  return absl::StrCat(" at line ", number);
+}
+
 }  // namespace
 
 skiff_code Fail(const absl::Status& status, skiff_error** error) noexcept {
@@ -129,7 +142,7 @@ absl::Status Check(std::initializer_list<Argument> arguments) {
     const auto* text = static_cast<const char*>(argument.value);
     if (!simdjson::validate_utf8(text, std::strlen(text))) {
       return absl::InvalidArgumentError(
-          absl::StrCat("the argument `", argument.name, "` is not UTF-8"));
+          absl::StrCat("the argument `", argument.name, "` is not UTF-8", WhereNotUtf8(text)));
     }
   }
   return absl::OkStatus();

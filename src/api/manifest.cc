@@ -12,6 +12,7 @@
 #include "api/codec.h"
 #include "api/json_value.h"
 #include "api/yaml_reader.h"
+#include "api/yaml_scalar.h"
 #include "base/status.h"
 
 namespace skiff::api {
@@ -99,10 +100,21 @@ std::string BlankPrefix(absl::string_view text, size_t count) {
   return out;
 }
 
+// kubectl encodes what it has read again, so 80.0 and 8e1 reach the server as the integer 80.
+void ReencodeFloats(JsonValue* value) {
+  for (JsonValue& item : value->items()) ReencodeFloats(&item);
+  for (JsonValue::Entry& entry : value->entries()) ReencodeFloats(&entry.second);
+  if (value->type() != JsonValue::Type::kNumber ||
+      value->text().find_first_of(".eE") == std::string::npos) {
+    return;
+  }
+  absl::StatusOr<JsonValue> shortest = JsonValue::Parse(ResolvePlainScalar(value->text()).text);
+  if (shortest.ok()) *value = *std::move(shortest);
+}
+
 // JSON is nearly YAML, but not quite (tabs, escapes). Values are read as JSON for as long as they
 // are JSON, and the rest of the stream as YAML.
-absl::StatusOr<std::vector<std::string>> ReadJsonThenYaml(absl::string_view text,
-                                                          DuplicateKeys duplicates) {
+absl::StatusOr<std::vector<std::string>> ReadJsonThenYaml(absl::string_view text, bool as_kubectl) {
   std::vector<std::string> out;
   size_t done = 0;
   bool looks_like_json = false;
@@ -118,9 +130,10 @@ absl::StatusOr<std::vector<std::string>> ReadJsonThenYaml(absl::string_view text
     looks_like_json = text[at] == '{' || text[at] == '[';
     if (!looks_like_json) break;
     const absl::string_view json = text.substr(at, JsonValueLength(text.substr(at)));
-    const absl::StatusOr<JsonValue> value = JsonValue::Parse(json);
+    absl::StatusOr<JsonValue> value = JsonValue::Parse(json);
     if (!value.ok()) break;
-    out.push_back(duplicates == DuplicateKeys::kKeep ? std::string(json) : value->ToString());
+    if (as_kubectl) ReencodeFloats(&*value);
+    out.push_back(as_kubectl ? value->ToString() : std::string(json));
     done = at += json.size();
     looks_like_json = false;
   }
@@ -134,7 +147,8 @@ absl::StatusOr<std::vector<std::string>> ReadJsonThenYaml(absl::string_view text
   }
   const std::string blanked = done == 0 ? "" : BlankPrefix(text, done);
   const absl::string_view rest = done == 0 ? text : blanked;
-  auto documents = ReadYamlStream(rest, duplicates);
+  auto documents =
+      ReadYamlStream(rest, as_kubectl ? DuplicateKeys::kLastWins : DuplicateKeys::kKeep);
   if (documents.ok()) {
     out.insert(out.end(), std::make_move_iterator(documents->begin()),
                std::make_move_iterator(documents->end()));
@@ -164,7 +178,7 @@ absl::StatusOr<std::vector<std::string>> ReadDocumentStream(absl::string_view te
     owned = absl::StrCat(text, "\n");
     text = owned;
   }
-  return ReadJsonThenYaml(text, as_kubectl ? DuplicateKeys::kLastWins : DuplicateKeys::kKeep);
+  return ReadJsonThenYaml(text, as_kubectl);
 }
 
 // A custom kind may end in "List" too, but its objects have names.

@@ -1,7 +1,8 @@
 // Reads manifests as `kubectl -f` does: YAML or JSON streams, in UTF-8 or UTF-16, with lists.
 //
-// This differs from YamlToJson (codec.h), which reads request bodies, in two ways. Of a key that is
-// given twice the last wins, and the last line ends with a newline whether or not the text does.
+// This differs from YamlToJson (codec.h), which reads request bodies, in three ways. Of a key that
+// is given twice the last wins, the last line ends with a newline whether or not the text does, and
+// a JSON number such as 80.0 becomes 80.
 //
 // Threads: any; pure.
 #pragma once

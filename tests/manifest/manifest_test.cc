@@ -71,6 +71,7 @@ TEST_CASE("SyntaxThatOnlyGoYamlTakes") {
 
 TEST_CASE("ManifestsAndRequestBodiesDifferAsInKubernetes") {
   CheckObjects({{"a: |\n  x", R"({"a":"x\n"})"},
+                {R"({"a":[80.0,8e1,0.10,1e999]})", R"({"a":[80,80,0.1,1e999]})"},
                 {"a: 1\na: 2", R"({"a":2})"},
                 {R"({"a":1,"a":2})", R"({"a":2})"}});
   CHECK(Joined(YamlToJson("a: |\n  x")) == R"({"a":"x"})");

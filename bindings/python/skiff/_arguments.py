@@ -1,6 +1,7 @@
 """Python values as the C interface takes them."""
 from __future__ import annotations
 
+import codecs
 import json
 from typing import Any, Dict, Iterable, Union
 
@@ -20,7 +21,18 @@ def text(value: str | bytes | None) -> bytes | None:
     return encoded
 
 
+def _from_utf16(value: bytes) -> str:
+    """UTF-16 has zero bytes, so it cannot pass through a C string."""
+    try:
+        return value.decode("utf-16")
+    except UnicodeDecodeError as error:
+        line = value[:error.start].decode("utf-16", "replace").count("\n") + 1
+        raise errors.InvalidError(f"malformed UTF-16 at line {line}: {error.reason}") from None
+
+
 def manifest(value: Manifest) -> bytes | None:
+    if isinstance(value, bytes) and value.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        value = _from_utf16(value)
     if value is None or isinstance(value, (str, bytes)):
         return text(value)
     if not isinstance(value, dict):
