@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "api/json_value.h"
+#include "base/clock.h"
 #include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -24,7 +25,10 @@ namespace {
 using api::JsonValue;
 
 constexpr const char* kNamedLists[] = {"clusters", "users", "contexts"};
-constexpr int kLockAttempts = 100;  // 50 ms apart.
+constexpr int kLockAttempts = 200;  // 50 ms apart.
+// Writers hold the lock for milliseconds. An older one was left by a process that was killed, and
+// must not keep a server from starting again.
+constexpr absl::Duration kStaleLockAge = absl::Seconds(5);
 
 // Null if the text has no document.
 absl::StatusOr<JsonValue> ParseConfigDocument(const std::string& text) {
@@ -112,6 +116,11 @@ absl::Status CreateLockFile(const std::string& lock) {
     const UniqueFd fd(open(lock.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (fd.valid()) return absl::OkStatus();
     if (errno != EEXIST) return ErrnoStatus(errno, "cannot write kubeconfig: " + lock);
+    struct stat facts {};
+    if (stat(lock.c_str(), &facts) == 0 &&
+        SystemClock().Now() - absl::TimeFromTimespec(facts.st_mtim) > kStaleLockAge) {
+      unlink(lock.c_str());
+    }
     http::Cancellation().Sleep(absl::Milliseconds(50));
   }
   return absl::UnavailableError(absl::StrCat(

@@ -1,6 +1,7 @@
 """Which cluster a command reaches, how it connects, and what `skiff dev` does to a kubeconfig."""
 
 import json
+import os
 import socket
 import unittest
 
@@ -42,6 +43,12 @@ class Connection(HomeTest):
         self.assertTrue(link.is_symlink())
         self.assertEqual(target.stat().st_mode & 0o777, 0o600)
         self.assertEqual(list(self.home.path.glob("*.*")), [self.home.path / ".kube"])
+
+    def test_a_lock_left_by_a_killed_process_does_not_stop_dev(self):
+        lock = self.home.write(".kube/skiff.lock", "")
+        os.utime(lock, (0, 0))
+        self.home.dev()
+        self.assertFalse(lock.exists())
 
     def test_dev_leaves_a_file_that_it_cannot_merge_into(self):
         for text in ("clusters: [", "some notes", config_map("a"), "users: {a: b}"):
