@@ -26,6 +26,8 @@ class MountTest(RealPodTest):
     images: ClassVar = {"plain:v1": {},
                         "volumes:v1": {"Volumes": {"/seeded/": {}, "empty": {}, "/missing": {},
                                                    "/config/data": {}}}}
+    links: ClassVar = {"etc/resolv.conf": "../run/resolve/stub.conf",
+                       "dangling": "/absent/directory"}
 
     def test_a_mount_listed_before_its_parent_receives_the_writes(self):
         child = self.directory / "child"

@@ -30,15 +30,15 @@ def _add(archive, name, data=b"", **facts):
     archive.addfile(entry, io.BytesIO(data))
 
 
-def _layer():
+def _layer(links):
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w", format=tarfile.PAX_FORMAT) as layer:
         for name in ("bin", "etc", "setcap", "tmp"):
             _add(layer, name, type=tarfile.DIRTYPE, mode=0o755)
         for name in ("seeded", "empty"):
             _add(layer, name, type=tarfile.DIRTYPE, mode=0o750, uid=1000, gid=2000)
-        _add(layer, "etc/resolv.conf", type=tarfile.SYMTYPE, linkname="../run/resolve/stub.conf")
-        _add(layer, "dangling", type=tarfile.SYMTYPE, linkname="/absent/directory")
+        for name, target in links.items():
+            _add(layer, name, type=tarfile.SYMTYPE, linkname=target)
         _add(layer, "seeded/seed", b"seed\n", mode=0o644)
         _add(layer, "etc/passwd", b"root:x:0:0::/root:/bin/sh\n", mode=0o644)
         _add(layer, "bin/busybox", BUSYBOX.read_bytes(), mode=0o755)
@@ -50,9 +50,9 @@ def _layer():
     return out.getvalue()
 
 
-def write_images(path, configs):
+def write_images(path, configs, links=None):
     """Writes a `docker save` archive with one image for each reference and config."""
-    layer = _layer()
+    layer = _layer(links or {})
     rootfs = {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}"]}
     manifest = []
     with tarfile.open(path, "w") as archive:
@@ -98,13 +98,14 @@ class RealPodTest(unittest.TestCase):
     """The tests of a class share a cluster, which runs under a restrictive umask."""
 
     images: ClassVar = {"plain:v1": {}}
+    links: ClassVar = {}  # Symbolic links in every image, and their targets.
 
     @classmethod
     def setUpClass(cls):
         cls.directory = pathlib.Path(tempfile.mkdtemp(prefix="skiff-pods-"))
         cls.addClassCleanup(shutil.rmtree, cls.directory)
         cls.addClassCleanup(os.umask, os.umask(0o077))
-        write_images(cls.directory / "images.tar", cls.images)
+        write_images(cls.directory / "images.tar", cls.images, cls.links)
         cls.cluster = Cluster(cls.directory / "data")
         cls.addClassCleanup(cls.cluster.close)
         cls.cluster.load_image(cls.directory / "images.tar")
