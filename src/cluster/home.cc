@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "runtime/file_tree.h"
 
 namespace skiff::cluster {
 namespace {
@@ -38,9 +39,7 @@ void RemoveTemporary(const fs::path& path) {
   }
   bool whole = true;
   for (const fs::path& entry : entries) {
-    std::error_code error;
-    fs::remove_all(entry, error);
-    whole = whole && !error;
+    whole = runtime::RemoveTree(entry).ok() && whole;  // A volume may still be mounted there.
   }
   if (whole) fs::remove_all(path, ignored);
 }

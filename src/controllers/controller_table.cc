@@ -2,12 +2,18 @@
 #include <vector>
 
 #include "controllers/controller.h"
+#include "controllers/storage/storage_controllers.h"
 
 namespace skiff::controllers {
 
 absl::Span<const ControllerRow> ControllerTable() {
   // A row is {"greeter-controller", MakeGreeter}. Keep the rows sorted by name.
-  static const auto* const kRows = new std::vector<ControllerRow>{};
+  static const auto* const kRows = new std::vector<ControllerRow>{
+      {"ephemeral-volume-controller", MakeEphemeralVolumeController},
+      {"local-path-provisioner", MakeLocalPathProvisioner},
+      {"local-path-reclaim-controller", MakeLocalPathReclaimer},
+      {"persistentvolume-binder-controller", MakeVolumeBinder},
+  };
   return *kRows;
 }
 

@@ -12,10 +12,13 @@
 #include "api/time.h"
 #include "base/notification.h"
 #include "base/status.h"
+#include "node/local_path_deleter.h"
 #include "node/pod_refusal.h"
 #include "node/pod_spec.h"
 #include "node/pod_status.h"
 #include "node/resize.h"
+#include "node/storage_references.h"
+#include "node/storage_volumes.h"
 #include "node/volumes.h"
 
 namespace skiff::node {
@@ -117,6 +120,12 @@ void Node::StartOnLoop() {
       ReportNode(now);
     }
   });
+  const bool simulated = options_.runtimes.size() == 1 && options_.runtimes.contains("fake");
+  volume_deleter_ = std::make_unique<LocalPathDeleter>(
+      client_, loop_, &hooks_pool_, simulated ? "" : LocalPathDir(options_.state_dir));
+  node_informer_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+    if (before != nullptr || now != nullptr) volume_deleter_->OnNode(now);
+  });
   node_informer_.Start();
   pods_informer_.Start();
   if (options_.memory.has_value()) {
@@ -128,7 +137,8 @@ void Node::StartOnLoop() {
 
 bool Node::Settled() const {
   return running_ && node_informer_.current() && pods_informer_.current() && actions_ == 0 &&
-         reports_ == 0 && std::none_of(pods_.begin(), pods_.end(), [](const auto& entry) {
+         reports_ == 0 && volume_deleter_->Settled() &&
+         std::none_of(pods_.begin(), pods_.end(), [](const auto& entry) {
            const Pod& pod = *entry.second;
            return pod.dirty || pod.writing || (pod.busy && !pod.paused);
          });
@@ -363,8 +373,12 @@ void Node::RunAction(const std::string& uid, std::function<absl::Status()> work,
                      std::function<void(absl::Status)> then) {
   const PodPtr pod = Find(uid);
   pod->busy = true;
-  pool_.Run([this, alive = alive_, loop = loop_, uid, runtime = pod->runtime,
-             work = std::move(work), then = std::move(then)] {
+  // A network file system or a large volume may block for long, which must not delay other pods.
+  const bool own_thread =
+      pod->object != nullptr && HasStorageVolumes(pod->object->As<corev1::Pod>().spec());
+  CountedPool& pool = own_thread ? hooks_pool_ : pool_;
+  pool.Run([this, alive = alive_, loop = loop_, uid, runtime = pod->runtime, work = std::move(work),
+            then = std::move(then)] {
     absl::Status status = work();
     auto state = runtime->State(uid);
     loop->Post([this, alive, uid, then, status = std::move(status), state = std::move(state)] {
@@ -512,6 +526,7 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   if (runtime != "fake") places.volumes_dir = VolumesDir(uid);
   places.on_host = runtime == "process";
   if (runtime == "linux" || places.on_host) places.files_dir = VolumesDir(uid) + "/..files";
+  places.local_path_dir = LocalPathDir(options_.state_dir);
   places.log_dir = absl::StrCat(options_.state_dir, "/logs/", uid);
   places.node_name = options_.name;
   places.pod_ip = pod.ip;
@@ -621,6 +636,7 @@ absl::Status Node::Stop(bool remove_pods) {
     lease_timer_ = 0;
     pods_informer_.Stop();
     node_informer_.Stop();
+    if (volume_deleter_ != nullptr) volume_deleter_->OnNode(nullptr);
     followed_.clear();
     for (auto& [uid, pod] : pods_) {
       if (pod->wake != 0) loop_->Cancel(pod->wake);

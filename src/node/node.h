@@ -32,6 +32,8 @@ class ImagePuller;
 
 namespace skiff::node {
 
+class LocalPathDeleter;
+
 // What a node knows and its pods' objects do not say: so that another one may go on in its place.
 struct NodeMemory {
   absl::Duration until_lease;  // Before it is to say again that it lives.
@@ -320,6 +322,7 @@ class Node final : public client::NodeApi {
   CountedPool probes_pool_{this, CountedPool::kOneEach};
   CountedPool hooks_pool_{this, CountedPool::kOneEach};
   CountedPool streams_pool_{this, /*own_threads=*/4};  // Streams that are being opened.
+  std::unique_ptr<LocalPathDeleter> volume_deleter_;   // Null until the node has started.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -13,6 +13,7 @@
 #include "node/pod_env.h"
 #include "node/pod_token.h"
 #include "node/resize.h"
+#include "node/storage_references.h"
 #include "node/volumes.h"
 
 namespace skiff::node {
@@ -262,6 +263,15 @@ void Node::FetchReferences(const api::ObjectPtr& pod, std::vector<std::string> n
     };
     if (IsTokenReference(name)) {
       FetchToken(pod, name, found);
+      continue;
+    }
+    if (IsStorageReference(name)) {
+      FetchStorage({client_, loop_, alive_, pod, name, options_.cluster_domain},
+                   [gather, found](absl::StatusOr<References> objects) {
+                     if (!objects.ok()) return found(objects.status());
+                     gather->found.merge(*objects);
+                     found(api::ObjectPtr());
+                   });
       continue;
     }
     const bool config = absl::StartsWith(name, "configmaps/");

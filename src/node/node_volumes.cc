@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/node.h"
 #include "node/pod_token.h"
+#include "node/storage_references.h"
 #include "node/volumes.h"
 
 namespace skiff::node {
@@ -18,7 +19,7 @@ void Node::FollowVolumes(const std::string& uid, const Pod& pod) {
   if (pod.runtime == nullptr || pod.runtime->name() == "fake") return;
   const std::string& name_space = pod.object->meta().namespace_();
   for (const std::string& name : VolumeReferencesOf(pod.object->As<corev1::Pod>().spec())) {
-    if (IsTokenReference(name)) continue;
+    if (IsTokenReference(name) || IsStorageReference(name)) continue;
     const bool config = absl::StartsWith(name, "configmaps/");
     Followed& followed = followed_[absl::StrCat(name_space, "/", name)];
     followed.pods.insert(uid);

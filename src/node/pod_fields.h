@@ -22,7 +22,8 @@ using Variables = std::vector<std::pair<std::string, std::string>>;
 
 // Where a pod is, and what it sees of its node.
 struct PodPlaces {
-  std::string volumes_dir;  // Of this pod; empty: simulated, nothing is made.
+  std::string volumes_dir;     // Of this pod; empty: simulated, nothing is made.
+  std::string local_path_dir;  // Holds the node's local-path volumes.
   std::string log_dir;
   std::string files_dir;  // For its hosts, hostname and resolv.conf; empty: it gets none.
   std::string node_name;

@@ -57,7 +57,8 @@ void AddSecurity(const corev1::Pod& pod, const corev1::Container& container,
 bool IsReadOnly(const corev1::Volume& volume) {
   const corev1::VolumeSource& source = volume.volume_source();
   return source.has_config_map() || source.has_secret() || source.has_downward_api() ||
-         source.has_projected();
+         source.has_projected() || source.persistent_volume_claim().read_only() ||
+         source.nfs().read_only();
 }
 
 absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& container,

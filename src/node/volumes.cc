@@ -18,7 +18,10 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
+#include "node/mounts.h"
 #include "node/pod_token.h"
+#include "node/storage_references.h"
+#include "node/storage_volumes.h"
 #include "node/volume_files.h"
 #include "runtime/file_tree.h"
 
@@ -173,16 +176,6 @@ bool IsTmpfs(const std::string& path) {
   return statfs(path.c_str(), &info) == 0 && info.f_type == TMPFS_MAGIC;
 }
 
-// Whether something is mounted on the path.
-bool IsMountPoint(const std::string& path) {
-  struct stat own;
-  struct stat parent;
-  if (lstat(path.c_str(), &own) != 0 || stat(absl::StrCat(path, "/..").c_str(), &parent) != 0) {
-    return false;
-  }
-  return own.st_dev != parent.st_dev;
-}
-
 // Once: after that its modes and owners are the containers' own.
 absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
                           std::optional<int64_t> group) {
@@ -193,7 +186,7 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
                      "\" is not supported by this node: leave it out or use Memory"));
   }
   if (source.medium() == "Memory") {
-    if (IsMountPoint(dir) && IsTmpfs(dir)) return absl::OkStatus();
+    if (runtime::IsMountRoot(dir) && IsTmpfs(dir)) return absl::OkStatus();
     SKIFF_RETURN_IF_ERROR(MakeDir(dir, 0777));
     SKIFF_ASSIGN_OR_RETURN(const api::Quantity limit,
                            api::Quantity::FromProto(source.size_limit()));
@@ -217,52 +210,10 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
   return rename(whole.c_str(), dir.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, dir);
 }
 
-absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source) {
-  const std::string& path = source.path();
-  const std::string& type = source.type();
-  std::error_code error;
-  if (type.empty() || type == "DirectoryOrCreate") {
-    fs::path made;
-    for (const fs::path& part : fs::path(path)) {
-      made /= part;
-      if (!fs::exists(made, error) && fs::create_directory(made, error)) chmod(made.c_str(), 0755);
-      if (error) return ErrnoStatus(error.value(), absl::StrCat("hostPath ", path));
-    }
-  } else if (type == "FileOrCreate") {
-    const bool existed = fs::exists(path, error);
-    const UniqueFd made(open(path.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0644));
-    if (!made.valid()) return ErrnoStatus(errno, absl::StrCat("hostPath ", path));
-    if (!existed) fchmod(made.get(), 0644);  // Past the process's umask.
-  }
-  struct stat info;
-  if (stat(path.c_str(), &info) != 0) {
-    return absl::NotFoundError(
-        absl::StrCat("hostPath type check failed: ", path, " does not exist on this machine"));
-  }
-  struct Kind {
-    const char* type;
-    mode_t format;
-    const char* name;
-  };
-  static constexpr Kind kKinds[] = {{"Directory", S_IFDIR, "directory"},
-                                    {"DirectoryOrCreate", S_IFDIR, "directory"},
-                                    {"File", S_IFREG, "file"},
-                                    {"FileOrCreate", S_IFREG, "file"},
-                                    {"Socket", S_IFSOCK, "socket file"},
-                                    {"CharDevice", S_IFCHR, "character device"},
-                                    {"BlockDevice", S_IFBLK, "block device"}};
-  for (const Kind& kind : kKinds) {
-    if (type == kind.type && (info.st_mode & S_IFMT) != kind.format) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("hostPath type check failed: ", path, " is not a ", kind.name));
-    }
-  }
-  return absl::OkStatus();
-}
-
 absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& volume) {
   const corev1::VolumeSource& source = volume.volume_source();
   const std::string dir = absl::StrCat(in.places.volumes_dir, "/", volume.name());
+  if (IsStorageVolume(volume)) return SetUpStorageVolume(in.pod, volume, in.places, in.references);
   if (in.places.volumes_dir.empty()) {
     SKIFF_RETURN_IF_ERROR(FilesOf(in, volume).status());
     return dir;
@@ -279,7 +230,7 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
   if (!files) {
     return absl::InvalidArgumentError(
         "this node does not support its source: use emptyDir, hostPath, configMap, secret, "
-        "downwardAPI or projected");
+        "downwardAPI, projected, persistentVolumeClaim, ephemeral or nfs");
   }
   SKIFF_RETURN_IF_ERROR(PublishFiles(dir, *files, GroupOf(in.pod)));
   return dir;
@@ -352,13 +303,57 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
     const std::string before = absl::StrCat(places.volumes_dir, "/", volume.name());
     if (made.ok()) {
       out[volume.name()] = *std::move(made);
-    } else if (!places.volumes_dir.empty() && access((before + "/..data").c_str(), F_OK) == 0) {
+    } else if (!places.volumes_dir.empty() && !IsStorageVolume(volume) &&
+               access((before + "/..data").c_str(), F_OK) == 0) {
       out[volume.name()] = before;  // What it showed last.
     } else {
       return MountFailure(volume, made.status());
     }
   }
   return out;
+}
+
+absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source) {
+  const std::string& path = source.path();
+  const std::string& type = source.type();
+  std::error_code error;
+  if (type.empty() || type == "DirectoryOrCreate") {
+    fs::path made;
+    for (const fs::path& part : fs::path(path)) {
+      made /= part;
+      if (!fs::exists(made, error) && fs::create_directory(made, error)) chmod(made.c_str(), 0755);
+      if (error) return ErrnoStatus(error.value(), absl::StrCat("hostPath ", path));
+    }
+  } else if (type == "FileOrCreate") {
+    const bool existed = fs::exists(path, error);
+    const UniqueFd made(open(path.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0644));
+    if (!made.valid()) return ErrnoStatus(errno, absl::StrCat("hostPath ", path));
+    if (!existed) fchmod(made.get(), 0644);  // Past the process's umask.
+  }
+  struct stat info;
+  if (stat(path.c_str(), &info) != 0) {
+    return absl::NotFoundError(
+        absl::StrCat("hostPath type check failed: ", path, " does not exist on this machine"));
+  }
+  struct Kind {
+    const char* type;
+    mode_t format;
+    const char* name;
+  };
+  static constexpr Kind kKinds[] = {{"Directory", S_IFDIR, "directory"},
+                                    {"DirectoryOrCreate", S_IFDIR, "directory"},
+                                    {"File", S_IFREG, "file"},
+                                    {"FileOrCreate", S_IFREG, "file"},
+                                    {"Socket", S_IFSOCK, "socket file"},
+                                    {"CharDevice", S_IFCHR, "character device"},
+                                    {"BlockDevice", S_IFBLK, "block device"}};
+  for (const Kind& kind : kKinds) {
+    if (type == kind.type && (info.st_mode & S_IFMT) != kind.format) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("hostPath type check failed: ", path, " is not a ", kind.name));
+    }
+  }
+  return absl::OkStatus();
 }
 
 bool IsMountFailure(const absl::Status& status) {
@@ -371,6 +366,7 @@ absl::Status UpdateVolumes(const corev1::Pod& pod, const PodPlaces& places,
   if (places.volumes_dir.empty()) return result;
   for (const corev1::Volume& volume : pod.spec().volumes()) {
     const std::string dir = absl::StrCat(places.volumes_dir, "/", volume.name());
+    if (IsStorageVolume(volume)) continue;
     if (access(dir.c_str(), F_OK) != 0) continue;  // Not made yet.
     const auto files = FilesOf({pod, places, references}, volume);
     absl::Status updated = files.status();
@@ -387,6 +383,7 @@ std::vector<std::string> VolumeReferencesOf(const corev1::PodSpec& spec) {
   };
   for (const corev1::Volume& volume : spec.volumes()) {
     const auto& source = volume.volume_source();
+    if (IsStorageVolume(volume)) out.insert(StorageReference(volume));
     if (source.has_config_map()) config(source.config_map());
     if (source.has_secret()) out.insert("secrets/" + source.secret().secret_name());
     for (const corev1::VolumeProjection& part : source.projected().sources()) {
@@ -415,14 +412,9 @@ bool ShowsPodFields(const corev1::PodSpec& spec) {
 
 absl::Status RemoveVolumes(const std::string& dir) {
   SKIFF_RETURN_IF_ERROR(RemoveStaging(dir));
-  std::error_code error;
-  for (const auto& entry : fs::directory_iterator(dir, error)) {
-    if (entry.is_symlink() || !IsMountPoint(entry.path())) continue;
-    if (umount2(entry.path().c_str(), UMOUNT_NOFOLLOW) != 0 &&
-        umount2(entry.path().c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) != 0) {
-      return ErrnoStatus(errno, absl::StrCat("unmount ", entry.path().string()));
-    }
-  }
+  // RemoveTree never enters a mount. Most pods have none, and need no look at the mount table.
+  if (runtime::RemoveTree(dir).ok()) return absl::OkStatus();
+  SKIFF_RETURN_IF_ERROR(UnmountBelow(dir));
   return runtime::RemoveTree(dir);
 }
 

@@ -27,6 +27,9 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
 
 bool IsMountFailure(const absl::Status& status);
 
+// Creates the path if its type asks for that, and checks that it has that type.
+absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source);
+
 // Brings those volumes that follow an object up to date. Volumes that cannot be (their object is
 // gone) stay as they are; the error is the first one's.
 absl::Status UpdateVolumes(const corev1::Pod& pod, const PodPlaces& places,

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -24,6 +25,14 @@ FileId IdOf(const struct stat& info) { return {info.st_dev, info.st_ino}; }
 
 UniqueFd OpenDir(int parent, const char* name) {
   return UniqueFd(openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+}
+
+// Device numbers cannot tell, because a bind mount may have the number of its parent.
+bool IsMountRootAt(int parent, const char* name) {
+  constexpr int kFlags = AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
+  struct statx info;
+  return statx(parent, name, kFlags, 0, &info) == 0 &&
+         (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
 // Goes through a tree with no more than a few descriptors at a time: back up by "..", after a look
@@ -41,7 +50,7 @@ class TreeWalk {
       Level& here = way.back();
       if (!here.below.empty()) {
         UniqueFd next = OpenDir(at.get(), here.below.back().c_str());
-        if (next.valid()) {
+        if (next.valid() && !IsMountRootAt(next.get(), "")) {
           at = std::move(next);
           way.push_back(Enter(at.get()));
         } else {
@@ -64,6 +73,8 @@ class TreeWalk {
   virtual void Visit(int parent, const char* name, const struct stat& info) = 0;
   // All below that directory was visited.
   virtual void Left(int /*parent*/, const std::string& /*name*/) {}
+  // Called instead of Visit for a directory on which something is mounted.
+  virtual void SkippedMount(const char* /*name*/) {}
 
  private:
   struct Level {
@@ -79,6 +90,11 @@ class TreeWalk {
     while (const dirent* entry = entries == nullptr ? nullptr : readdir(entries.get())) {
       const absl::string_view name = entry->d_name;
       if (name == "." || name == "..") continue;
+      const bool may_be_dir = entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN;
+      if (may_be_dir && IsMountRootAt(dir, entry->d_name)) {
+        SkippedMount(entry->d_name);
+        continue;
+      }
       if (fstatat(dir, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) != 0) continue;
       Visit(dir, entry->d_name, info);
       if (S_ISDIR(info.st_mode)) out.below.emplace_back(name);
@@ -109,6 +125,10 @@ class Measuring : public TreeWalk {
 class Removing : public TreeWalk {
  public:
   absl::Status Remove(const std::string& path) {
+    if (IsMountRoot(path)) {
+      SkippedMount(path.c_str());
+      return first_;
+    }
     if (unlink(path.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
     Walk(path.c_str());
     if (rmdir(path.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
@@ -122,6 +142,10 @@ class Removing : public TreeWalk {
   void Left(int parent, const std::string& name) override {
     Unlink(parent, name.c_str(), AT_REMOVEDIR);
   }
+  void SkippedMount(const char* name) override {
+    first_.Update(absl::FailedPreconditionError(
+        absl::StrCat(name, " is a mount point, which is never deleted; unmount it")));
+  }
   void Unlink(int parent, const char* name, int flags) {
     if (unlinkat(parent, name, flags) == 0 || errno == ENOENT || !first_.ok()) return;
     first_ = ErrnoStatus(errno, name);
@@ -130,7 +154,47 @@ class Removing : public TreeWalk {
   absl::Status first_;
 };
 
+class Regrouping : public TreeWalk {
+ public:
+  explicit Regrouping(gid_t group) : group_(group) {}
+
+  // The root comes last, so that a root with the group means that the whole tree has it.
+  absl::Status Apply(const std::string& dir) {
+    const std::string root = dir + "/.";  // The directory itself may be a symbolic link.
+    if (!Walk(root.c_str())) first_.Update(absl::UnavailableError("cannot read all of " + dir));
+    if (first_.ok()) Change(AT_FDCWD, root.c_str());
+    return first_;
+  }
+
+ private:
+  void Visit(int parent, const char* name, const struct stat&) override { Change(parent, name); }
+
+  // Works on a descriptor, because a running pod may replace the name with a link at any time.
+  void Change(int parent, const char* name) {
+    const UniqueFd file(openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    struct stat info;
+    if (!file.valid() || fstat(file.get(), &info) != 0 || S_ISLNK(info.st_mode)) return;
+    const mode_t wanted = S_ISDIR(info.st_mode) ? 02770 : 0660;
+    if (info.st_gid == group_ && (info.st_mode & wanted) == wanted) return;
+    if (parent != AT_FDCWD && IsMountRootAt(file.get(), "")) return;
+    const std::string path = absl::StrCat("/proc/self/fd/", file.get());
+    if (chown(path.c_str(), static_cast<uid_t>(-1), group_) != 0 ||
+        chmod(path.c_str(), (info.st_mode & 07777) | wanted) != 0) {
+      first_.Update(ErrnoStatus(errno, name));
+    }
+  }
+
+  const gid_t group_;
+  absl::Status first_;
+};
+
 }  // namespace
+
+bool IsMountRoot(const std::string& path) { return IsMountRootAt(AT_FDCWD, path.c_str()); }
+
+absl::Status GiveTreeToGroup(const std::string& dir, gid_t group) {
+  return Regrouping(group).Apply(dir);
+}
 
 int64_t DiskUsage(const std::string& dir) { return Measuring().Bytes(dir); }
 

@@ -4,6 +4,8 @@
 // Threads: any; blocks, the longer the more files there are.
 #pragma once
 
+#include <sys/types.h>
+
 #include <cstdint>
 #include <string>
 
@@ -17,6 +19,14 @@ int64_t DiskUsage(const std::string& dir);
 
 // Deletes what is there, of whatever kind, and all below it; never through a symbolic link. OK if
 // there is nothing. Otherwise as much as can be is gone, and the error names what is left first.
+// A mount point, even of a bind mount, is never entered: it stays, and the call fails.
 absl::Status RemoveTree(const std::string& path);
+
+// Gives the directory and all below it to the group, with read and write permission (fsGroup).
+// Skips symbolic links and mount points.
+absl::Status GiveTreeToGroup(const std::string& dir, gid_t group);
+
+// Returns whether something is mounted on the path. Does not wait for a network file system.
+bool IsMountRoot(const std::string& path);
 
 }  // namespace skiff::runtime

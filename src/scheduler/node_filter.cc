@@ -6,6 +6,7 @@
 #include "api/node_fit.h"
 #include "scheduler/node_table.h"
 #include "scheduler/topology.h"
+#include "scheduler/volume_binding.h"
 
 namespace skiff::scheduler {
 namespace {
@@ -151,7 +152,11 @@ bool NodeTable::RejectByPods(const Constraints& constraints, Topology* topology,
 
 bool NodeTable::Reject(const Constraints& constraints, Topology* topology, NodeRow row,
                        Placement* placement) const {
-  if (const char* reason = RejectByKind(constraints, row); reason != nullptr) {
+  const char* reason = RejectByKind(constraints, row);
+  if (reason == nullptr && constraints.volumes != nullptr) {
+    reason = constraints.volumes->Reject({names_[row], labels_[row]});
+  }
+  if (reason != nullptr) {
     ++placement->reasons[reason];
     return true;
   }
@@ -168,8 +173,9 @@ int NodeTable::PreferredAffinity(const corev1::PodSpec& spec, NodeRow row) const
 }
 
 Placement NodeTable::Place(const PodInfo& info, Rng& rng, Topology* topology,
-                           std::optional<NodeRow> first) const {
-  const Constraints constraints = Compile(info);
+                           std::optional<NodeRow> first, const PodVolumes* volumes) const {
+  Constraints constraints = Compile(info);
+  constraints.volumes = volumes;
   if (Placement trial; first && !Reject(constraints, topology, *first, &trial)) {
     trial.row = first;
     return trial;

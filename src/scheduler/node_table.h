@@ -31,6 +31,7 @@ namespace skiff::scheduler {
 using NodeRow = size_t;
 
 class Budgets;
+class PodVolumes;
 class Topology;
 
 // Where a pod goes, or why nowhere.
@@ -68,9 +69,10 @@ class NodeTable {
 
   // The node for a pod: of those that pass every filter, the one with the highest score; ties are
   // broken by `rng`. `topology`, unless null, is the pod's against this table. `first` is taken
-  // before all others, if it passes.
+  // before all others, if it passes. `volumes` is null for a pod without claims.
   Placement Place(const PodInfo& info, Rng& rng, Topology* topology = nullptr,
-                  std::optional<NodeRow> first = std::nullopt) const;
+                  std::optional<NodeRow> first = std::nullopt,
+                  const PodVolumes* volumes = nullptr) const;
   // Whom to remove for a pod that Place found no node for: sets `victims` of that placement, or
   // `preemption`. In the end the table and `topology` are as they were.
   void FindVictims(const PodInfo& info, const Budgets& budgets, Rng& rng, Topology* topology,
@@ -156,6 +158,7 @@ class NodeTable {
 
 struct NodeTable::Constraints {
   const PodInfo* info = nullptr;
+  const PodVolumes* volumes = nullptr;
   // The nodes that the pod's affinity names, as that of a DaemonSet's pod does; empty: any.
   std::set<std::string> named;
   Load load = {};

@@ -6,7 +6,9 @@
 #include "absl/strings/str_join.h"
 #include "api/conditions.h"
 #include "api/same.h"
+#include "api/storage.h"
 #include "base/status.h"
+#include "scheduler/volume_binding.h"
 
 namespace skiff::scheduler {
 namespace {
@@ -96,6 +98,7 @@ void Scheduler::Stop() {
   pod_watch_.reset();
   namespace_watch_.reset();
   budget_watch_.reset();
+  volumes_.reset();
   for (Executor::TimerId* timer : {&restart_, &reminder_}) {
     if (*timer != 0) loop_->Cancel(*timer);
     *timer = 0;
@@ -104,7 +107,7 @@ void Scheduler::Stop() {
 
 bool Scheduler::Settled() const {
   return running_ && restart_ == 0 && SeesAll() && queue_.empty() && in_flight_ == 0 &&
-         !pass_posted_ && retries_.empty();
+         !pass_posted_ && retries_.empty() && (volumes_ == nullptr || volumes_->Settled());
 }
 
 Scheduler::View Scheduler::Inspect() const {
@@ -260,6 +263,7 @@ Scheduler::Pod& Scheduler::Meet(const std::string& key, const corev1::Pod& now) 
   pod.order = next_order_++;
   pod.why_not = WhyNot(now);
   pod.told_at = loop_->clock().Now();
+  pod.has_claims = api::HasClaims(now.spec());
   pod.concerned = Topology::Concerns(now);
   pod.restricted = Topology::Restricts(now);
   if (Topology::AffectsOthers(now)) affecting_.insert(key);
@@ -402,7 +406,7 @@ std::unique_ptr<Topology> Scheduler::NeighboursOf(const Pod& pod) const {
   return std::make_unique<Topology>(*pod.info.pod, table_, placed, namespaces_, expected);
 }
 
-Placement Scheduler::Place(const Pod& pod) {
+Placement Scheduler::Place(const Pod& pod, const PodVolumes* volumes) {
   // What is kept for less important ones, and for itself, is free to it.
   std::vector<std::pair<NodeRow, const PodInfo*>> yielding;
   const auto yield = [&](const Pod& other) {
@@ -416,7 +420,7 @@ Placement Scheduler::Place(const Pod& pod) {
   }
   const std::unique_ptr<Topology> neighbours = NeighboursOf(pod);
   const auto kept = pod.nominated ? table_.Find(pod.node) : std::nullopt;
-  Placement placement = table_.Place(pod.info, loop_->rng(), neighbours.get(), kept);
+  Placement placement = table_.Place(pod.info, loop_->rng(), neighbours.get(), kept, volumes);
   if (!placement.row) {
     placement.ineligible = WhyIneligible(pod, placement);
     if (placement.ineligible.empty()) {
@@ -434,7 +438,9 @@ void Scheduler::Pass() {
     const std::string key = std::get<2>(*queue_.begin());
     queue_.erase(queue_.begin());
     Pod& pod = pods_.at(key);
-    const Placement placement = Place(pod);
+    const std::optional<Placement> attempt = pod.has_claims ? PlaceWithVolumes(pod) : Place(pod);
+    if (!attempt) continue;
+    const Placement& placement = *attempt;
     if (!placement.row) {
       OnUnplaced(pod, placement);
       continue;

@@ -27,6 +27,8 @@ namespace skiff::scheduler {
 using RecordEvent = std::function<void(const api::Object& pod, absl::string_view type,
                                        absl::string_view reason, const std::string& message)>;
 
+class VolumeBinding;
+
 class Scheduler {
  public:
   // Everything given outlives it. `record` is called on the loop.
@@ -68,6 +70,7 @@ class Scheduler {
     std::string failed_because;  // The last of them.
     bool concerned = false;      // Has rules about its neighbours,
     bool restricted = false;     // some of which decide where it may be.
+    bool has_claims = false;
   };
   // What waits is tried again, and told of, at least so often.
   static constexpr absl::Duration kReminder = absl::Minutes(5);
@@ -103,7 +106,11 @@ class Scheduler {
   void Retry(const std::string& key, int failures);
   // The rules about its neighbours; null: there are none.
   std::unique_ptr<Topology> NeighboursOf(const Pod& pod) const;
-  Placement Place(const Pod& pod);
+  Placement Place(const Pod& pod, const PodVolumes* volumes = nullptr);
+  // Places a pod that has claims. Returns nothing if the pod now waits for its volumes.
+  std::optional<Placement> PlaceWithVolumes(Pod& pod);
+  bool IsClaimInUse(const Pod& pod, const std::string& claim) const;
+  void RetryPodsWithClaims();
   void PostPass();
   void Pass();
   void OnUnplaced(Pod& pod, const Placement& placement);
@@ -141,6 +148,7 @@ class Scheduler {
   std::set<std::pair<int32_t, std::string>> nominated_;  // Priority and key of such pods.
   Budgets budgets_;
   Namespaces namespaces_;
+  std::unique_ptr<VolumeBinding> volumes_;  // Null until a pod has a claim.
   bool nodes_seen_ = false;
   bool pods_seen_ = false;
   bool namespaces_seen_ = false;

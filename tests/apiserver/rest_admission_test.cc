@@ -158,7 +158,7 @@ TEST_CASE("WhatNamesNoClassGetsTheNewestDefault") {
   };
   constexpr char kMark[] = "storageclass.kubernetes.io/is-default-class";
   MakeClass<storagev1::StorageClass>(&server, "plain", "");
-  CHECK(claim("a", "") == "(none)");
+  CHECK(claim("a", "") == "local-path");
   MakeClass<storagev1::StorageClass>(&server, "b-old", kMark);
   MakeClass<storagev1::StorageClass>(&server, "a-old", kMark);
   CHECK(claim("b", "") == "a-old");

@@ -253,6 +253,10 @@ def main():
     wrong = 0
     with tempfile.TemporaryDirectory(prefix="skiff-answers-") as directory:
         with DevCluster(directory, nodes=0, listen="http://127.0.0.1:0") as cluster:
+            # The answers were recorded from a server without a default StorageClass.
+            Api(cluster.url).ask("PATCH", "/apis/storage.k8s.io/v1/storageclasses/local-path",
+                                 {"metadata": {"annotations": None}},
+                                 **{"Content-Type": "application/merge-patch+json"})
             for write in WRITES:
                 file = FOLDER / f"{write}.jsonl"
                 if recorded:

@@ -56,7 +56,7 @@ TEST_CASE("APodWithoutANodeHoldsNoClaim") {
 }
 
 TEST_CASE("ABoundVolumeStays") {
-  World world;
+  World world(7, {"persistentvolume-binder-controller"});  // The test sets the phases itself.
   auto made = std::make_unique<corev1::PersistentVolume>();
   made->mutable_metadata()->set_name("disk");
   made->mutable_spec()->add_access_modes("ReadWriteOnce");

@@ -202,9 +202,10 @@ TEST_CASE("WhatCannotBeMadeSaysWhatCan") {
   CHECK(trust.Make().message() ==
         Failure("a projected clusterTrustBundle is not supported by this node: use configMap, "
                 "secret, downwardAPI or serviceAccountToken"));
-  Table nfs(R"({"name":"v","nfs":{"server":"a","path":"/"}})");
-  CHECK(nfs.Make().message() == Failure("this node does not support its source: use emptyDir, "
-                                        "hostPath, configMap, secret, downwardAPI or projected"));
+  Table git(R"({"name":"v","gitRepo":{"repository":"a"}})");
+  CHECK(git.Make().message() == Failure("this node does not support its source: use emptyDir, "
+                                        "hostPath, configMap, secret, downwardAPI, projected, "
+                                        "persistentVolumeClaim, ephemeral or nfs"));
   Table huge(R"({"name":"v","emptyDir":{"medium":"HugePages"}})");
   CHECK_FALSE(huge.Make().ok());
 }

@@ -2,6 +2,7 @@
 // PersistentVolumeClaimResize: whether a class lets its volumes grow.
 #include "api/errors.h"
 #include "api/pod_resources.h"
+#include "api/storage.h"
 #include "apiserver/admission/admission.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 #include "k8s.io/api/storage/v1/generated.pb.h"
@@ -48,9 +49,10 @@ absl::Status AdmitStorageClass(const AdmissionRequest& request, Message* object)
       claim->metadata().annotations().contains("volume.beta.kubernetes.io/storage-class")) {
     return absl::OkStatus();
   }
-  const std::string name = DefaultOf(request, api::ResourceOf<storagev1::StorageClass>(),
-                                     {"storageclass.kubernetes.io/is-default-class",
-                                      "storageclass.beta.kubernetes.io/is-default-class"});
+  std::vector<api::ObjectPtr> classes;
+  request.list(api::ResourceOf<storagev1::StorageClass>(), "",
+               [&classes](const api::ObjectPtr& one) { classes.push_back(one); });
+  const std::string name = api::DefaultStorageClassName(classes);
   if (!name.empty()) claim->mutable_spec()->set_storage_class_name(name);
   return absl::OkStatus();
 }

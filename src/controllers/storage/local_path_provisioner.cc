@@ -1,0 +1,180 @@
+// Provisions and expands local-path volumes (api/local_path.h). Keys are claims. Like an external
+// provisioner, it creates a volume that is reserved for the claim and leaves binding to the binder.
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "api/conditions.h"
+#include "api/local_path.h"
+#include "api/pod_resources.h"
+#include "api/storage.h"
+#include "base/fnv1a.h"
+#include "controllers/storage/binding.h"
+#include "controllers/storage/storage_controllers.h"
+#include "k8s.io/api/storage/v1/generated.pb.h"
+
+namespace skiff::controllers {
+namespace {
+
+corev1::NodeSelector SelectorOfOneNode(const api::Object& node) {
+  constexpr char kHostname[] = "kubernetes.io/hostname";
+  const auto label = node.meta().labels().find(kHostname);
+  const bool by_label = label != node.meta().labels().end() && label->second == node.meta().name();
+  corev1::NodeSelector out;
+  corev1::NodeSelectorTerm* term = out.add_node_selector_terms();
+  auto* requirement = by_label ? term->add_match_expressions() : term->add_match_fields();
+  requirement->set_key(by_label ? kHostname : "metadata.name");
+  requirement->set_operator_("In");
+  requirement->add_values(node.meta().name());
+  return out;
+}
+
+// `node` is null for a class over a shared directory.
+api::MessagePtr MakeLocalPathVolume(const corev1::PersistentVolumeClaim& claim,
+                                    const storagev1::StorageClass& storage_class,
+                                    const api::ObjectPtr& node) {
+  corev1::PersistentVolume volume;
+  const std::string name = "pvc-" + claim.metadata().uid();
+  volume.mutable_metadata()->set_name(name);
+  (*volume.mutable_metadata()->mutable_annotations())[api::kProvisionedByAnnotation] =
+      api::kLocalPathDriver;
+  volume.mutable_metadata()->add_finalizers(api::kLocalPathFinalizer);
+  corev1::PersistentVolumeSpec* spec = volume.mutable_spec();
+  (*spec->mutable_capacity())["storage"] = api::RequestedStorage(claim).ToProto();
+  *spec->mutable_access_modes() = claim.spec().access_modes();
+  spec->set_storage_class_name(storage_class.metadata().name());
+  spec->set_persistent_volume_reclaim_policy(storage_class.reclaim_policy());
+  spec->mutable_claim_ref();
+  corev1::CSIPersistentVolumeSource* csi = spec->mutable_persistent_volume_source()->mutable_csi();
+  csi->set_driver(api::kLocalPathDriver);
+  csi->set_volume_handle(name);
+  *csi->mutable_volume_attributes() = storage_class.parameters();
+  if (node != nullptr)
+    (*csi->mutable_volume_attributes())[api::kVolumeNodeKey] = node->meta().name();
+  corev1::NodeSelector nodes =
+      node != nullptr ? SelectorOfOneNode(*node) : api::TopologySelectorOf(storage_class);
+  if (!nodes.node_selector_terms().empty()) {
+    *spec->mutable_node_affinity()->mutable_required() = std::move(nodes);
+  }
+  return api::ReserveFor(volume, claim);
+}
+
+// The size of a directory is advisory, so expansion only updates the two objects.
+Plan PlanExpansion(const api::ObjectPtr& object, const api::ObjectPtr& volume) {
+  const auto& claim = object->As<corev1::PersistentVolumeClaim>();
+  const api::Quantity wanted = api::RequestedStorage(claim);
+  if (volume == nullptr || wanted <= api::AmountsOf(claim.status().capacity())["storage"])
+    return {};
+  Plan plan;
+  auto grown = volume->CopyAs<corev1::PersistentVolume>();
+  if (!api::LocalPathOf(*grown)) {
+    plan.events.push_back({object, "Normal", "ExternalExpanding",
+                           "waiting for an external controller to expand this PVC"});
+    return plan;
+  }
+  if (api::StorageCapacity(*grown) < wanted) {
+    (*grown->mutable_spec()->mutable_capacity())["storage"] = wanted.ToProto();
+  }
+  auto changed = object->CopyAs<corev1::PersistentVolumeClaim>();
+  *changed->mutable_status()->mutable_capacity() = grown->spec().capacity();
+  plan.writes.push_back(client::Write::Update(std::move(grown)));
+  plan.writes.push_back(client::Write::Update(std::move(changed), "status"));
+  plan.events.push_back({object, "Normal", "VolumeResizeSuccessful",
+                         absl::StrCat("Resized the volume to ", wanted.ToString())});
+  return plan;
+}
+
+class LocalPathProvisioner final : public Reconciler {
+ public:
+  explicit LocalPathProvisioner(const ControllerContext& context)
+      : executor_(context.executor),
+        claims_(context.informers->Of<corev1::PersistentVolumeClaim>()),
+        volumes_(context.informers->Of<corev1::PersistentVolume>()),
+        classes_(context.informers->Of<storagev1::StorageClass>()),
+        nodes_(context.informers->Of<corev1::Node>()) {
+    EnqueueOnChange(claims_, context.runner);
+    for (client::Informer* informer : {&classes_, &nodes_}) {
+      informer->AddHandler([this, runner = context.runner](const auto&, const auto&) {
+        for (const std::string& key : waiting_) runner->Enqueue(key);
+      });
+    }
+  }
+
+  Plan Reconcile(const std::string& key) override {
+    waiting_.erase(key);
+    const api::ObjectPtr object = claims_.Get(key);
+    if (object == nullptr || object->meta().has_deletion_timestamp()) return {};
+    const auto& claim = object->As<corev1::PersistentVolumeClaim>();
+    if (claim.status().phase() == "Bound") {
+      return PlanExpansion(object, volumes_.Get("/" + claim.spec().volume_name()));
+    }
+    if (!claim.spec().volume_name().empty() ||
+        api::AnnotationValue(claim.metadata(), api::kProvisionerAnnotation) !=
+            api::kLocalPathDriver ||
+        volumes_.Get("/pvc-" + claim.metadata().uid()) != nullptr) {
+      return {};
+    }
+    Plan plan = Provision(object);
+    if (plan.writes.empty()) waiting_.insert(key);
+    return plan;
+  }
+
+ private:
+  Plan Provision(const api::ObjectPtr& object) const {
+    const auto& claim = object->As<corev1::PersistentVolumeClaim>();
+    const api::ObjectPtr found = classes_.Get("/" + api::StorageClassNameOf(claim));
+    if (found == nullptr) return {};  // The binder reports it.
+    const auto& storage_class = found->As<storagev1::StorageClass>();
+    if (storage_class.provisioner() != api::kLocalPathDriver) return {};
+    const std::string failed = absl::StrCat("failed to provision volume with StorageClass \"",
+                                            found->meta().name(), "\": ");
+    std::string why = api::LocalPathRejection(storage_class, claim);
+    api::ObjectPtr node;
+    if (why.empty() && !storage_class.parameters().contains(api::kSharedDirectoryKey)) {
+      node = nodes_.Get("/" + api::AnnotationValue(claim.metadata(), api::kSelectedNodeAnnotation));
+      if (node == nullptr && api::WaitsForFirstConsumer(storage_class)) return {};
+      if (node == nullptr) node = ChooseNode(claim, storage_class);
+      if (node == nullptr) why = "no ready, schedulable node matches the class's allowedTopologies";
+    }
+    if (!why.empty()) {
+      return ExplainWait(object, "Warning", "ProvisioningFailed", failed + why,
+                         executor_->clock().Now());
+    }
+    Plan plan;
+    plan.writes.push_back(client::Write::Create(MakeLocalPathVolume(claim, storage_class, node)));
+    EventNote note{object, "Normal", "ProvisioningSucceeded", "Successfully provisioned volume "};
+    note.names_write = 0;
+    note.refusal = failed;
+    plan.events.push_back(std::move(note));
+    return plan;
+  }
+
+  // Spreads the volumes of a class with Immediate binding over the nodes.
+  api::ObjectPtr ChooseNode(const corev1::PersistentVolumeClaim& claim,
+                            const storagev1::StorageClass& storage_class) const {
+    std::vector<api::ObjectPtr> eligible;
+    for (const auto& [key, object] : nodes_.objects()) {
+      const auto& node = object->As<corev1::Node>();
+      const auto* ready = api::FindCondition(node.status().conditions(), "Ready");
+      if (ready != nullptr && ready->status() == "True" && !node.spec().unschedulable() &&
+          api::ClassAllowsNode(storage_class, {object->meta().name(), object->meta().labels()})) {
+        eligible.push_back(object);
+      }
+    }
+    return eligible.empty() ? nullptr : eligible[Fnv1a(claim.metadata().uid()) % eligible.size()];
+  }
+
+  Executor* const executor_;
+  client::Informer& claims_;
+  client::Informer& volumes_;
+  client::Informer& classes_;
+  client::Informer& nodes_;
+  std::set<std::string> waiting_;  // Claims that another class or node may unblock.
+};
+
+}  // namespace
+
+std::unique_ptr<Reconciler> MakeLocalPathProvisioner(const ControllerContext& context) {
+  return std::make_unique<LocalPathProvisioner>(context);
+}
+
+}  // namespace skiff::controllers
