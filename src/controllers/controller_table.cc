@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "controllers/controller.h"
+#include "controllers/node/node_ipam.h"
 #include "controllers/storage/storage_controllers.h"
 
 namespace skiff::controllers {
@@ -12,6 +13,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"ephemeral-volume-controller", MakeEphemeralVolumeController},
       {"local-path-provisioner", MakeLocalPathProvisioner},
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
+      {"node-ipam-controller", MakeNodeIpamController},
       {"persistentvolume-binder-controller", MakeVolumeBinder},
   };
   return *kRows;
