@@ -7,7 +7,7 @@ target_compile_definitions(skiff_capi PRIVATE SKIFF_VERSION="${PROJECT_VERSION}"
 target_compile_options(skiff_capi PRIVATE ${SKIFF_WARNINGS})
 target_link_libraries(skiff_capi PUBLIC skiff_cluster)
 
-set(rooms skiff_capi skiff_cluster skiff_node skiff_apiserver skiff_controllers skiff_scheduler
+set(rooms skiff_capi skiff_cluster skiff_worker skiff_node skiff_apiserver skiff_controllers skiff_scheduler
   skiff_network skiff_runtime skiff_store skiff_client skiff_raft skiff_http skiff_cel skiff_api skiff_pch
   skiff_proto skiff_base skiff_head_bytes)
 

@@ -1,3 +1,2 @@
-skiff_room(cluster DEPS skiff_node skiff_apiserver skiff_controllers skiff_scheduler skiff_network
-  skiff_runtime skiff_store skiff_dns)
+skiff_room(cluster DEPS skiff_worker skiff_apiserver skiff_controllers skiff_scheduler skiff_store)
 target_include_directories(skiff_cluster PUBLIC ${CMAKE_SOURCE_DIR}/include)

@@ -98,9 +98,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     nodes.custom_runtimes = options_.extensions.runtimes;
     nodes.api_in_pods = api_in_pods_;
     nodes.registries_file = options_.registries;
-    nodes.cluster_cidr = network_.cluster_cidr;
-    nodes.service_cidr = network_.service_cidr;
-    nodes.cluster_domain = network_.domain;
+    nodes.network = network_;
+    nodes.reached_at = ReachedAt();
     if (virtual_time_ != nullptr) {
       nodes.cpu_millis = 4000;
       nodes.memory_bytes = int64_t{8} << 30;
@@ -389,7 +388,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   }
   absl::Status AwaitReadyNodes() {
     for (const std::string& name : nodes_->names()) {
-      for (const char* condition : {"create", "condition=Ready"}) {
+      for (const char* condition :
+           {"create", "condition=Ready", "jsonpath={.status.addresses[0].type}=InternalIP"}) {
         SKIFF_RETURN_IF_ERROR(objects_->Wait({"nodes", "", name}, condition, absl::Seconds(30)));
       }
     }
@@ -438,6 +438,13 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     admin_loop_ = std::make_unique<UvExecutor>("skiff-admin");
     admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get());
     return admin_->Listen(home_->path());
+  }
+
+  // The host at which other members, or else clients, reach this process.
+  std::string ReachedAt() const {
+    if (!identity_ && options_.listen.empty()) return "";
+    const auto address = ParseListen(identity_ ? identity_->address : options_.listen);
+    return address.ok() ? address->host : "";
   }
 
   bool Restorable() const {

@@ -7,22 +7,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "api/system_objects.h"
+#include "base/fnv1a.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
 #include "cluster/images.h"
 #include "cluster/pod_network.h"
+#include "worker/machine.h"
 
 namespace skiff::cluster {
 namespace {
-
-// Names things of this cluster on the machine: short, and the same at every start over the same
-// home.
-uint64_t HashOf(const std::string& text) {
-  uint64_t hash = 14695981039346656037ull;
-  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211ull;
-  return hash;
-}
 
 // Of simulated pods, which no machine's links know.
 std::string SimulatedSubnet(int index) {
@@ -76,13 +69,13 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
   SKIFF_ASSIGN_OR_RETURN(out->puller_,
                          MakePuller(out->images_.get(), out->options_.registries_file));
   if (out->options_.count > 0 && IsReal(out->options_.runtime)) {
-    SKIFF_ASSIGN_OR_RETURN(out->pod_network_,
-                           PodNetworkOf(out->options_.home, HashOf(out->options_.home)));
+    SKIFF_RETURN_IF_ERROR(out->OpenMachine());
   }
   for (int i = 0; i < out->options_.count; ++i) {
     const absl::Status added = out->Add(i);
     if (!added.ok()) {
-      out->Stop(/*remove_pods=*/true).IgnoreError();
+      // Pods that an earlier process has left running must survive a failed start.
+      out->Stop(/*remove_pods=*/false).IgnoreError();
       return added;
     }
   }
@@ -98,7 +91,7 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.memory_bytes = options_.memory_bytes > 0 ? options_.memory_bytes : MachineMemory();
   node.disk_bytes = options_.disk_bytes > 0 ? options_.disk_bytes : DiskOf(options_.home);
   node.default_runtime = DefaultRuntime(options_);
-  node.cluster_domain = options_.cluster_domain;
+  node.cluster_domain = options_.network.domain;
   if (!IsReal(options_.runtime)) node.pod_cidr = SimulatedSubnet(index);
   return node;
 }
@@ -113,7 +106,8 @@ absl::Status LocalNodes::Add(int index) {
     one.custom_runtimes.push_back(std::make_unique<HostedRuntime>(custom, one.name, loop_.get()));
   }
   if (IsReal(options_.runtime)) {
-    SKIFF_RETURN_IF_ERROR(AddReal(&one, &node, index, node.state_dir));
+    SKIFF_RETURN_IF_ERROR(machine_->AddNode(&node));
+    node.image_pullers["linux"] = puller_.get();
   } else {
     one.simulated_network = std::make_unique<network::SimulatedNetwork>(node.pod_cidr);
   }
@@ -121,34 +115,21 @@ absl::Status LocalNodes::Add(int index) {
   return absl::OkStatus();
 }
 
-absl::Status LocalNodes::AddReal(One* one, node::NodeOptions* node, int index,
-                                 const std::string& dir) {
-  const uint64_t hash = HashOf(options_.home);
-  runtime::SandboxOptions sandbox;
-  sandbox.instance = absl::StrFormat("%08x-%d", hash & 0xffffffff, index);
-  sandbox.loop = loop_->uv();
-  sandbox.pool = loops_->pool();
-  sandbox.logger = Logger(sink_, one->name);
-  sandbox.state_dir = dir + "/linux";
-  sandbox.images = images_.get();
-  SKIFF_ASSIGN_OR_RETURN(one->linux_runtime, runtime::SandboxRuntime::Open(sandbox));
-  sandbox.state_dir = dir + "/process";
-  sandbox.images = nullptr;
-  SKIFF_ASSIGN_OR_RETURN(one->process_runtime, runtime::SandboxRuntime::Open(sandbox));
-  network::BridgeOptions bridge;
-  bridge.name = absl::StrFormat("s%05xn%d", hash & 0xfffff, index);
-  bridge.subnet = absl::StrFormat("10.%d.%d.0/24", pod_network_, index % 256);
-  bridge.lease_dir = dir + "/leases";
-  if (options_.api_in_pods) {
-    bridge.service_ip = api::ClusterNetwork{.service_cidr = options_.service_cidr}.ApiServiceIp();
+absl::Status LocalNodes::OpenMachine() {
+  worker::MachineOptions machine;
+  machine.data_dir = options_.home;
+  machine.network = options_.network;
+  if (options_.network.cluster_cidr.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(const int octet, PodNetworkOf(options_.home, Fnv1a(options_.home)));
+    machine.preferred_range = Subnet{10U << 24 | static_cast<uint32_t>(octet) << 16, 16};
   }
-  SKIFF_ASSIGN_OR_RETURN(one->bridge, network::Bridge::Open(bridge));
-  node->runtimes["linux"] = one->linux_runtime.get();
-  node->image_pullers["linux"] = puller_.get();
-  node->runtimes["process"] = one->process_runtime.get();
-  node->networks["linux"] = one->bridge.get();
-  node->pod_cidr = bridge.subnet;
-  node->host_ip = one->bridge->gateway();
+  machine.underlay = worker::UnderlayAddressFor(options_.reached_at);
+  machine.client = client_;
+  machine.kubelet_loop = loop_->uv();
+  machine.pool = loops_->pool();
+  machine.images = images_.get();
+  machine.sink = sink_;
+  machine_ = std::make_unique<worker::Machine>(std::move(machine));
   return absl::OkStatus();
 }
 
@@ -173,6 +154,8 @@ void LocalNodes::StartNode(One* one, node::NodeOptions options) {
   one->node = std::move(node);
 }
 
+LocalNodes::LocalNodes() = default;
+
 LocalNodes::~LocalNodes() { Stop(/*remove_pods=*/false).IgnoreError(); }
 
 absl::Status LocalNodes::Stop(bool remove_pods) {
@@ -182,13 +165,8 @@ absl::Status LocalNodes::Stop(bool remove_pods) {
   const bool end_pods = remove_pods && loop_->uv() != nullptr;
   for (One& one : nodes_) {
     if (one.node != nullptr) result.Update(one.node->Stop(end_pods));
-    if (remove_pods && one.bridge != nullptr) result.Update(one.bridge->Remove());
   }
-  for (One& one : nodes_) {
-    // The runtimes let go of their handles while the loop still turns.
-    one.linux_runtime.reset();
-    one.process_runtime.reset();
-  }
+  if (machine_ != nullptr) result.Update(machine_->Stop(remove_pods));
   loop_->Stop();
   for (One& one : nodes_) one.node.reset();
   old_nodes_.clear();
@@ -196,12 +174,8 @@ absl::Status LocalNodes::Stop(bool remove_pods) {
 }
 
 absl::StatusOr<std::vector<UniqueFd>> LocalNodes::BindApi() {
-  std::vector<UniqueFd> out;
-  for (const One& one : nodes_) {
-    if (one.bridge == nullptr || !options_.api_in_pods) continue;
-    SKIFF_ASSIGN_OR_RETURN(out.emplace_back(), one.bridge->BindService(api::kApiServicePort));
-  }
-  return out;
+  if (machine_ == nullptr || !options_.api_in_pods) return std::vector<UniqueFd>();
+  return machine_->BindApi();
 }
 
 absl::StatusOr<LocalNodes::One*> LocalNodes::Named(const std::string& name) {

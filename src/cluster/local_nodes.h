@@ -7,21 +7,25 @@
 #include <string>
 #include <vector>
 
+#include "api/cluster_network.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutex.h"
+#include "base/unique_fd.h"
 #include "client/client.h"
 #include "client/node_api.h"
 #include "cluster/custom_runtime.h"
 #include "cluster/gated_client.h"
 #include "cluster/loops.h"
-#include "network/bridge.h"
 #include "network/simulated_network.h"
 #include "node/node.h"
 #include "runtime/fake/fake_runtime.h"
 #include "runtime/image/image_store.h"
-#include "runtime/linux/sandbox_runtime.h"
 #include "skiff/cluster.h"
+
+namespace skiff::worker {
+class Machine;
+}  // namespace skiff::worker
 
 namespace skiff::cluster {
 
@@ -37,10 +41,8 @@ struct LocalNodesOptions {
   std::vector<CustomRuntime> custom_runtimes;
   std::string registries_file;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
-  // The validated network settings (api/cluster_network.h).
-  std::string cluster_cidr;  // Empty: the user gave none.
-  std::string service_cidr = "10.96.0.0/16";
-  std::string cluster_domain = "cluster.local";
+  api::ClusterNetwork network;
+  std::string reached_at;  // The host part of this server's address; empty if it has none.
 };
 
 class LocalNodes final : public client::NodeDirectory {
@@ -110,19 +112,16 @@ class LocalNodes final : public client::NodeDirectory {
   struct One {
     std::string name;
     std::unique_ptr<GatedClient> client;
-    std::unique_ptr<runtime::SandboxRuntime> linux_runtime;
-    std::unique_ptr<runtime::SandboxRuntime> process_runtime;
     std::unique_ptr<runtime::FakeRuntime> fake_runtime;
     std::vector<std::unique_ptr<HostedRuntime>> custom_runtimes;
-    std::unique_ptr<network::Bridge> bridge;
     // Of simulated pods: on its disk, so to say, for it outlives the node's being killed.
     std::unique_ptr<network::SimulatedNetwork> simulated_network;
     std::unique_ptr<node::Node> node;  // Null: killed.
   };
 
-  LocalNodes() = default;
+  LocalNodes();
   absl::Status Add(int index);
-  absl::Status AddReal(One* one, node::NodeOptions* node, int index, const std::string& dir);
+  absl::Status OpenMachine();
   node::NodeOptions Describe(int index) const;
   void StartNode(One* one, node::NodeOptions options);
   absl::StatusOr<One*> Named(const std::string& name);
@@ -142,7 +141,7 @@ class LocalNodes final : public client::NodeDirectory {
   std::unique_ptr<Loop> loop_;  // One for all of them: what blocks is on the pool.
   mutable Mutex mutex_;         // Of `node` in each: others ask for them.
   std::vector<One> nodes_;
-  int pod_network_ = 0;  // The second octet of every pod's address.
+  std::unique_ptr<worker::Machine> machine_;  // Null: the pods are simulated.
   bool stopped_ = false;
 };
 

@@ -6,6 +6,7 @@
 #include "cluster/member_identity.h"
 #include "cluster/members.h"
 #include "cluster/network_settings.h"
+#include "network/host_inspection.h"
 #include "runtime/host_check.h"
 #include "skiff/cluster.h"
 #include "store/member_note.h"
@@ -55,6 +56,9 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
 std::vector<HostCheck> CheckHost() {
   std::vector<HostCheck> out;
   for (const runtime::CheckResult& check : runtime::CheckHost()) {
+    out.push_back({check.name, check.ok, check.detail, check.remedy});
+  }
+  for (const network::NetworkFinding& check : network::CheckHostNetwork()) {
     out.push_back({check.name, check.ok, check.detail, check.remedy});
   }
   return out;

@@ -1,20 +1,16 @@
 #include "cluster/pod_network.h"
 
-#include <ifaddrs.h>
-#include <netinet/in.h>
-
 #include <cerrno>
 #include <fstream>
 #include <iterator>
 #include <optional>
-#include <set>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "network/host_inspection.h"
 
 namespace skiff::cluster {
 namespace {
@@ -48,33 +44,24 @@ absl::StatusOr<std::optional<int>> ReadKept(const std::string& path) {
       "addresses of its pods have, or, if none of them runs any more, delete the file"));
 }
 
-absl::StatusOr<std::set<int>> Taken() {
-  ifaddrs* list = nullptr;
-  if (getifaddrs(&list) != 0) return ErrnoStatus(errno, "list the machine's addresses");
-  const auto free_list = absl::MakeCleanup([list] { freeifaddrs(list); });
-  std::set<int> taken;
-  for (const ifaddrs* at = list; at != nullptr; at = at->ifa_next) {
-    if (at->ifa_addr == nullptr || at->ifa_addr->sa_family != AF_INET) continue;
-    const uint32_t address =
-        ntohl(reinterpret_cast<const sockaddr_in*>(at->ifa_addr)->sin_addr.s_addr);
-    if (address >> 24 == 10) taken.insert(static_cast<int>(address >> 16 & 0xff));
-  }
-  return taken;
-}
-
 }  // namespace
 
 absl::StatusOr<int> PodNetworkOf(const std::string& home, uint64_t seed) {
   const std::string path = home + "/pod-network";
   SKIFF_ASSIGN_OR_RETURN(const std::optional<int> kept, ReadKept(path));
   if (kept) return *kept;
-  SKIFF_ASSIGN_OR_RETURN(const std::set<int> taken, Taken());
-  for (int i = 0; i < kCount; ++i) {
-    const int chosen = kFirst + static_cast<int>((seed + static_cast<uint64_t>(i)) % kCount);
-    if (taken.contains(chosen)) continue;
-    std::ofstream file(path);
-    if (!(file << chosen << std::flush)) return ErrnoStatus(errno, absl::StrCat("write ", path));
-    return chosen;
+  SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());
+  // Under a route to all of 10.0.0.0/8, as VPNs add, the second pass takes a range without
+  // addresses.
+  for (const bool avoid_routes : {true, false}) {
+    for (int i = 0; i < kCount; ++i) {
+      const int chosen = kFirst + static_cast<int>((seed + static_cast<uint64_t>(i)) % kCount);
+      const Subnet range{10U << 24 | static_cast<uint32_t>(chosen) << 16, 16};
+      if (host.HasAddressIn(range) || (avoid_routes && !host.ForeignUseOf(range).empty())) continue;
+      std::ofstream file(path);
+      if (!(file << chosen << std::flush)) return ErrnoStatus(errno, absl::StrCat("write ", path));
+      return chosen;
+    }
   }
   return absl::ResourceExhaustedError("no network 10.N.0.0/16 is free for pods on this machine");
 }

@@ -69,6 +69,9 @@ struct NodeOptions {
   int log_max_files = 5;             // and that many files of it are kept.
   // Goes on from there, without a word to the API: nothing has changed.
   std::optional<NodeMemory> memory;
+  // Added to the Node object's own.
+  std::map<std::string, std::string> labels;
+  std::map<std::string, std::string> annotations;
 };
 
 class Node final : public client::NodeApi {

@@ -86,6 +86,10 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
   labels["kubernetes.io/arch"] = "amd64";
   labels["beta.kubernetes.io/os"] = "linux";  // Charts from before 1.14 ask for these two.
   labels["beta.kubernetes.io/arch"] = "amd64";
+  for (const auto& [key, value] : options.labels) labels[key] = value;
+  for (const auto& [key, value] : options.annotations) {
+    (*node->mutable_metadata()->mutable_annotations())[key] = value;
+  }
   if (!options.pod_cidr.empty()) {
     node->mutable_spec()->set_pod_cidr(options.pod_cidr);
     node->mutable_spec()->clear_pod_cidrs();

@@ -25,8 +25,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/unique_fd.h"
-#include "network/bridge.h"
-#include "network/netlink.h"
+#include "network/pod_links.h"
 
 namespace skiff::network {
 
@@ -114,6 +113,29 @@ inline bool Reaches(UniqueFd client, UniqueFd server, const std::string& ip) {
 
 inline UniqueFd HostSocket() { return UniqueFd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)); }
 
+inline std::vector<std::string> VethNames(const absl::StatusOr<std::vector<Link>>& links) {
+  REQUIRE(links.ok());
+  std::vector<std::string> names;
+  for (const Link& link : *links) {
+    if (link.kind == "veth") names.push_back(link.name);
+  }
+  return names;
+}
+
+struct TestNode {
+  std::unique_ptr<NodeNamespace> space;
+  std::unique_ptr<PodLinks> pods;
+
+  PodAddress Attach(const std::string& uid, const FakePod& pod) const {
+    const auto address = pods->Attach(uid, pod.pid());
+    INFO(address.status().ToString());
+    REQUIRE(address.ok());
+    return *address;
+  }
+  std::vector<std::string> LinkNames() const { return VethNames(space->inside_routing().Links()); }
+  std::string lease_dir() const { return space->layout().state_dir + "/leases"; }
+};
+
 // The scratch namespace: the test's thread is in it as long as this lives.
 class ScratchHost {
  public:
@@ -127,52 +149,41 @@ class ScratchHost {
   }
   ScratchHost(const ScratchHost&) = delete;
   ~ScratchHost() {
+    for (const NodeLayout& layout : opened_) {
+      if (auto space = NodeNamespace::Open(layout); space.ok()) (*space)->Remove().IgnoreError();
+    }
     CHECK(setns(own_.get(), CLONE_NEWNET) == 0);
     std::filesystem::remove_all(dir_);
   }
 
-  BridgeOptions Options(const std::string& subnet = "10.99.7.0/24",
-                        const std::string& name = "sktest0") const {
-    return {name, subnet, absl::StrCat(dir_, "/leases-", name)};
+  NodeLayout Layout(const std::string& subnet = "10.99.7.0/24",
+                    const std::string& name = "node-0") const {
+    return {name, absl::StrCat(dir_, "/", name), *Subnet::Parse(subnet), {0x0a600000, 16}};
   }
-  std::unique_ptr<Bridge> Open(const BridgeOptions& options) const {
-    auto bridge = Bridge::Open(options);
-    INFO(bridge.status().ToString());
-    REQUIRE(bridge.ok());
-    return *std::move(bridge);
+  TestNode Open(const NodeLayout& layout) const {
+    auto space = NodeNamespace::Open(layout);
+    INFO(space.status().ToString());
+    REQUIRE(space.ok());
+    auto pods = PodLinks::Open(space->get());
+    REQUIRE(pods.ok());
+    opened_.push_back(layout);
+    return {*std::move(space), *std::move(pods)};
   }
-  std::unique_ptr<Bridge> Open() const { return Open(Options()); }
+  TestNode Open() const { return Open(Layout()); }
 
-  static PodAddress Attach(Bridge* bridge, const std::string& uid, const FakePod& pod) {
-    const auto address = bridge->Attach(uid, pod.pid());
-    INFO(address.status().ToString());
-    REQUIRE(address.ok());
-    return *address;
+  static Rtnetlink Routing() {
+    auto routing = Rtnetlink::Open();
+    REQUIRE(routing.ok());
+    return *std::move(routing);
   }
-
-  static Netlink Links() {
-    auto netlink = Netlink::Open();
-    REQUIRE(netlink.ok());
-    return *std::move(netlink);
-  }
-  // The names of the links here, but for what every new namespace has.
-  static std::vector<std::string> LinkNames() {
-    const auto links = Links().Links();
-    REQUIRE(links.ok());
-    std::vector<std::string> out;
-    for (const Link& link : *links) {
-      if (link.kind == "veth" || link.kind == "bridge" || link.kind == "dummy") {
-        out.push_back(link.name);
-      }
-    }
-    return out;
-  }
+  static std::vector<std::string> LinkNames() { return VethNames(Routing().Links()); }
 
   const std::string& dir() const { return dir_; }
 
  private:
   const UniqueFd own_;
   std::string dir_;
+  mutable std::vector<NodeLayout> opened_;
 };
 
 }  // namespace skiff::network

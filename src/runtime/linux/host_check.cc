@@ -150,9 +150,6 @@ std::vector<CheckResult> CheckHost() {
   out.push_back(Try(
       "veth", [] { return TryApart(CLONE_NEWNET, [] { return MakeLink("veth"); }); },
       "a link in a namespace apart", "load it: modprobe veth"));
-  out.push_back(Try(
-      "bridge", [] { return TryApart(CLONE_NEWNET, [] { return MakeLink("bridge"); }); },
-      "a link in a namespace apart", "load it: modprobe bridge"));
   out.push_back(Check("seccomp", prctl(PR_GET_SECCOMP, 0, 0, 0, 0) >= 0, "filters",
                       "use a kernel with CONFIG_SECCOMP_FILTER"));
   rlimit files{};

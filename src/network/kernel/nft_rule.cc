@@ -1,0 +1,248 @@
+#include "network/kernel/nft_rule.h"
+
+// clang-format off
+#include <netinet/in.h>  // Before the kernel's headers, which would define its types again.
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/rtnetlink.h>
+// clang-format on
+
+namespace skiff::network {
+namespace {
+
+constexpr uint32_t kFirstRegister = NFT_REG32_00;
+constexpr uint32_t kZeroWord = 0;
+constexpr uint8_t kIcmpPortUnreachable = 3;
+
+}  // namespace
+
+NftRule::NftRule() : message_(0, 0, {}) {}
+
+NftRule& NftRule::Expression(const std::string& name, absl::FunctionRef<void()> fill) {
+  message_.Nest(NFTA_LIST_ELEM,
+                [&] { message_.PutString(NFTA_EXPR_NAME, name).Nest(NFTA_EXPR_DATA, fill); });
+  return *this;
+}
+
+NftRule& NftRule::LoadPayload(uint32_t base, uint32_t offset, uint32_t size, uint32_t target) {
+  return Expression("payload", [&] {
+    message_.PutBe32(NFTA_PAYLOAD_DREG, target).PutBe32(NFTA_PAYLOAD_BASE, base);
+    message_.PutBe32(NFTA_PAYLOAD_OFFSET, offset).PutBe32(NFTA_PAYLOAD_LEN, size);
+  });
+}
+
+NftRule& NftRule::LoadMeta(uint32_t key, uint32_t target) {
+  return Expression("meta",
+                    [&] { message_.PutBe32(NFTA_META_KEY, key).PutBe32(NFTA_META_DREG, target); });
+}
+
+NftRule& NftRule::LoadConntrack(uint32_t key, bool original, uint32_t target) {
+  return Expression("ct", [&] {
+    message_.PutBe32(NFTA_CT_KEY, key).PutBe32(NFTA_CT_DREG, target);
+    if (original) message_.PutU8(NFTA_CT_DIRECTION, 0);
+  });
+}
+
+NftRule& NftRule::LoadField(NftField field, uint32_t target) {
+  switch (field) {
+    case NftField::kSourceAddress:
+      return LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, 12, 4, target);
+    case NftField::kDestinationAddress:
+      return LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, 16, 4, target);
+    case NftField::kProtocol:
+      return LoadMeta(NFT_META_L4PROTO, target);
+    case NftField::kDestinationPort:
+      return LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, target);
+    case NftField::kOriginalAddress:
+      return LoadConntrack(NFT_CT_DST_IP, /*original=*/true, target);
+    case NftField::kOriginalPort:
+      return LoadConntrack(NFT_CT_PROTO_DST, /*original=*/true, target);
+    case NftField::kConnectionMark:
+      return LoadConntrack(NFT_CT_MARK, /*original=*/false, target);
+  }
+  return *this;
+}
+
+NftRule& NftRule::Mask(uint32_t mask) {
+  return Expression("bitwise", [&] {
+    message_.PutBe32(NFTA_BITWISE_SREG, kFirstRegister).PutBe32(NFTA_BITWISE_DREG, kFirstRegister);
+    message_.PutBe32(NFTA_BITWISE_LEN, sizeof mask);
+    message_.Nest(NFTA_BITWISE_MASK, [&] { message_.PutU32(NFTA_DATA_VALUE, mask); });
+    message_.Nest(NFTA_BITWISE_XOR, [&] { message_.PutU32(NFTA_DATA_VALUE, 0); });
+  });
+}
+
+NftRule& NftRule::Compare(absl::string_view value, NftMatch match) {
+  return Expression("cmp", [&] {
+    message_.PutBe32(NFTA_CMP_SREG, kFirstRegister);
+    message_.PutBe32(NFTA_CMP_OP, match == NftMatch::kIs ? NFT_CMP_EQ : NFT_CMP_NEQ);
+    message_.Nest(NFTA_CMP_DATA, [&] { message_.Put(NFTA_DATA_VALUE, value); });
+  });
+}
+
+NftRule& NftRule::Interface(uint32_t key, const std::string& name, NftMatch match) {
+  std::string value = name;
+  if (value.back() == '*') {
+    value.pop_back();
+  } else {
+    value.resize(16);  // IFNAMSIZ
+  }
+  return LoadMeta(key, kFirstRegister).Compare(value, match);
+}
+
+NftRule& NftRule::InputInterface(const std::string& name, NftMatch match) {
+  return Interface(NFT_META_IIFNAME, name, match);
+}
+
+NftRule& NftRule::OutputInterface(const std::string& name, NftMatch match) {
+  return Interface(NFT_META_OIFNAME, name, match);
+}
+
+NftRule& NftRule::Address(NftField field, const Subnet& subnet, NftMatch match) {
+  return MaskedAddress(field, subnet.mask(), subnet.base, match);
+}
+
+NftRule& NftRule::MaskedAddress(NftField field, uint32_t mask, uint32_t value, NftMatch match) {
+  LoadField(field, kFirstRegister);
+  if (mask != ~0U) Mask(htonl(mask));
+  const uint32_t big = htonl(value);
+  return Compare(BytesOf(big), match);
+}
+
+NftRule& NftRule::Protocol(uint8_t protocol) {
+  return LoadField(NftField::kProtocol, kFirstRegister).Compare(BytesOf(protocol), NftMatch::kIs);
+}
+
+NftRule& NftRule::DestinationPort(uint8_t protocol, uint16_t port) {
+  const uint16_t big = htons(port);
+  Protocol(protocol).LoadField(NftField::kDestinationPort, kFirstRegister);
+  return Compare(BytesOf(big), NftMatch::kIs);
+}
+
+NftRule& NftRule::VxlanId(uint32_t vni) {
+  const uint32_t big = htonl(vni);
+  LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, 12, 3, kFirstRegister);
+  return Compare(BytesOf(big).substr(1), NftMatch::kIs);
+}
+
+NftRule& NftRule::DestinationIsLocal() {
+  Expression("fib", [&] {
+    message_.PutBe32(NFTA_FIB_DREG, kFirstRegister).PutBe32(NFTA_FIB_FLAGS, NFTA_FIB_F_DADDR);
+    message_.PutBe32(NFTA_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
+  });
+  const uint32_t local = RTN_LOCAL;
+  return Compare(BytesOf(local), NftMatch::kIs);
+}
+
+NftRule& NftRule::WasDnatted(NftMatch match) {
+  LoadConntrack(NFT_CT_STATUS, /*original=*/false, kFirstRegister).Mask(IPS_DST_NAT);
+  return Compare(BytesOf(kZeroWord), match == NftMatch::kIs ? NftMatch::kIsNot : NftMatch::kIs);
+}
+
+NftRule& NftRule::NewConnection() {
+  LoadConntrack(NFT_CT_STATE, /*original=*/false, kFirstRegister).Mask(NF_CT_STATE_BIT(IP_CT_NEW));
+  return Compare(BytesOf(kZeroWord), NftMatch::kIsNot);
+}
+
+NftRule& NftRule::Load(std::initializer_list<NftField> fields) {
+  next_register_ = kFirstRegister;
+  for (const NftField field : fields) LoadField(field, next_register_++);
+  return *this;
+}
+
+NftRule& NftRule::AppendRandom(uint32_t modulus) {
+  return Expression("numgen", [&] {
+    message_.PutBe32(NFTA_NG_DREG, next_register_++).PutBe32(NFTA_NG_MODULUS, modulus);
+    message_.PutBe32(NFTA_NG_TYPE, NFT_NG_RANDOM);
+  });
+}
+
+NftRule& NftRule::InSet(const std::string& set, NftMatch match) {
+  return Expression("lookup", [&] {
+    message_.PutString(NFTA_LOOKUP_SET, set).PutBe32(NFTA_LOOKUP_SREG, kFirstRegister);
+    if (match == NftMatch::kIsNot) message_.PutBe32(NFTA_LOOKUP_FLAGS, NFT_LOOKUP_F_INV);
+  });
+}
+
+NftRule& NftRule::Lookup(const std::string& map, uint32_t target) {
+  return Expression("lookup", [&] {
+    message_.PutString(NFTA_LOOKUP_SET, map).PutBe32(NFTA_LOOKUP_SREG, kFirstRegister);
+    message_.PutBe32(NFTA_LOOKUP_DREG, target);
+  });
+}
+
+NftRule& NftRule::VerdictFrom(const std::string& map) { return Lookup(map, NFT_REG_VERDICT); }
+
+NftRule& NftRule::ConnectionMarkFrom(const std::string& map) {
+  return Lookup(map, kFirstRegister).Expression("ct", [&] {
+    message_.PutBe32(NFTA_CT_KEY, NFT_CT_MARK).PutBe32(NFTA_CT_SREG, kFirstRegister);
+  });
+}
+
+NftRule& NftRule::DnatFrom(const std::string& map) {
+  return Lookup(map, kFirstRegister).Expression("nat", [&] {
+    message_.PutBe32(NFTA_NAT_TYPE, NFT_NAT_DNAT).PutBe32(NFTA_NAT_FAMILY, NFPROTO_IPV4);
+    message_.PutBe32(NFTA_NAT_REG_ADDR_MIN, kFirstRegister);
+    message_.PutBe32(NFTA_NAT_REG_PROTO_MIN, kFirstRegister + 1);
+  });
+}
+
+NftRule& NftRule::RememberDestination(const std::string& map, uint32_t timeout_seconds) {
+  const uint32_t value = next_register_;
+  LoadField(NftField::kDestinationAddress, value).LoadField(NftField::kDestinationPort, value + 1);
+  return Expression("dynset", [&] {
+    message_.PutString(NFTA_DYNSET_SET_NAME, map).PutBe32(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
+    message_.PutBe32(NFTA_DYNSET_SREG_KEY, kFirstRegister).PutBe32(NFTA_DYNSET_SREG_DATA, value);
+    message_.PutBe64(NFTA_DYNSET_TIMEOUT, uint64_t{timeout_seconds} * 1000);
+  });
+}
+
+NftRule& NftRule::Translate(uint32_t type, uint32_t address) {
+  Expression("immediate", [&] {
+    message_.PutBe32(NFTA_IMMEDIATE_DREG, kFirstRegister);
+    message_.Nest(NFTA_IMMEDIATE_DATA, [&] { message_.PutBe32(NFTA_DATA_VALUE, address); });
+  });
+  return Expression("nat", [&] {
+    message_.PutBe32(NFTA_NAT_TYPE, type).PutBe32(NFTA_NAT_FAMILY, NFPROTO_IPV4);
+    message_.PutBe32(NFTA_NAT_REG_ADDR_MIN, kFirstRegister);
+  });
+}
+
+NftRule& NftRule::Dnat(uint32_t address) { return Translate(NFT_NAT_DNAT, address); }
+NftRule& NftRule::Snat(uint32_t address) { return Translate(NFT_NAT_SNAT, address); }
+
+NftRule& NftRule::Masquerade() {
+  return Expression("masq", [&] { message_.PutBe32(NFTA_MASQ_FLAGS, 0); });
+}
+
+NftRule& NftRule::RejectWithTcpReset() {
+  return Expression("reject", [&] { message_.PutBe32(NFTA_REJECT_TYPE, NFT_REJECT_TCP_RST); });
+}
+
+NftRule& NftRule::RejectWithPortUnreachable() {
+  return Expression("reject", [&] {
+    message_.PutBe32(NFTA_REJECT_TYPE, NFT_REJECT_ICMP_UNREACH);
+    message_.PutU8(NFTA_REJECT_ICMP_CODE, kIcmpPortUnreachable);
+  });
+}
+
+NftRule& NftRule::Verdict(int code, const std::string& chain) {
+  return Expression("immediate", [&] {
+    message_.PutBe32(NFTA_IMMEDIATE_DREG, NFT_REG_VERDICT);
+    message_.Nest(NFTA_IMMEDIATE_DATA, [&] { PutNftVerdict(&message_, code, chain); });
+  });
+}
+
+NftRule& NftRule::Accept() { return Verdict(NF_ACCEPT, ""); }
+NftRule& NftRule::Drop() { return Verdict(NF_DROP, ""); }
+NftRule& NftRule::Goto(const std::string& chain) { return Verdict(NFT_GOTO, chain); }
+
+void PutNftVerdict(NetlinkMessage* message, int code, const std::string& chain) {
+  message->Nest(NFTA_DATA_VERDICT, [&] {
+    message->PutBe32(NFTA_VERDICT_CODE, static_cast<uint32_t>(code));
+    if (!chain.empty()) message->PutString(NFTA_VERDICT_CHAIN, chain);
+  });
+}
+
+}  // namespace skiff::network

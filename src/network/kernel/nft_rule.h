@@ -1,0 +1,90 @@
+// Builds one nftables rule of the `ip` family from the kernel's expressions (linux/netfilter/
+// nf_tables.h). Each comment gives the rule text that `nft list` shows.
+//
+//   NftRule().Load({NftField::kDestinationAddress}).InSet("peers").Drop()
+//
+// Threads: an NftRule belongs to one thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <string>
+
+#include "base/ipv4.h"
+#include "network/kernel/netlink_socket.h"
+
+namespace skiff::network {
+
+enum class NftField {
+  kSourceAddress,       // ip saddr
+  kDestinationAddress,  // ip daddr
+  kProtocol,            // meta l4proto
+  kDestinationPort,     // th dport
+  kOriginalAddress,     // ct original ip daddr
+  kOriginalPort,        // ct original proto-dst
+  kConnectionMark,      // ct mark
+};
+
+enum class NftMatch { kIs, kIsNot };
+
+class NftRule {
+ public:
+  NftRule();
+
+  // Conditions. An interface name that ends in '*' is a prefix.
+  NftRule& InputInterface(const std::string& name, NftMatch match = NftMatch::kIs);
+  NftRule& OutputInterface(const std::string& name, NftMatch match = NftMatch::kIs);
+  NftRule& Address(NftField field, const Subnet& subnet, NftMatch match = NftMatch::kIs);
+  // ip daddr & MASK == VALUE
+  NftRule& MaskedAddress(NftField field, uint32_t mask, uint32_t value, NftMatch match);
+  NftRule& Protocol(uint8_t protocol);
+  NftRule& DestinationPort(uint8_t protocol, uint16_t port);
+  // The VNI in the VXLAN header that follows the UDP header (RFC 7348, section 5).
+  NftRule& VxlanId(uint32_t vni);
+  NftRule& DestinationIsLocal();                        // fib daddr type local
+  NftRule& WasDnatted(NftMatch match = NftMatch::kIs);  // ct status dnat
+  NftRule& NewConnection();                             // ct state new
+
+  // Starts a key: the concatenation of these fields. The next lookup uses it.
+  NftRule& Load(std::initializer_list<NftField> fields);
+  NftRule& AppendRandom(uint32_t modulus);  // . numgen random mod MODULUS
+  NftRule& InSet(const std::string& set, NftMatch match = NftMatch::kIs);
+  NftRule& VerdictFrom(const std::string& map);         // KEY vmap @MAP
+  NftRule& ConnectionMarkFrom(const std::string& map);  // ct mark set KEY map @MAP
+  NftRule& DnatFrom(const std::string& map);            // dnat ip to KEY map @MAP
+  // update @MAP { KEY timeout SECONDS : ip daddr . th dport }
+  NftRule& RememberDestination(const std::string& map, uint32_t timeout_seconds);
+
+  NftRule& Dnat(uint32_t address);
+  NftRule& Snat(uint32_t address);
+  NftRule& Masquerade();
+  NftRule& RejectWithTcpReset();
+  NftRule& RejectWithPortUnreachable();
+  NftRule& Accept();
+  NftRule& Drop();
+  NftRule& Goto(const std::string& chain);
+
+  // The encoded list of expressions.
+  absl::string_view expressions() const { return message_.payload(); }
+
+ private:
+  NftRule& Expression(const std::string& name, absl::FunctionRef<void()> fill);
+  NftRule& LoadField(NftField field, uint32_t target);
+  NftRule& LoadPayload(uint32_t base, uint32_t offset, uint32_t size, uint32_t target);
+  NftRule& LoadMeta(uint32_t key, uint32_t target);
+  NftRule& LoadConntrack(uint32_t key, bool original, uint32_t target);
+  NftRule& Mask(uint32_t mask);
+  NftRule& Compare(absl::string_view value, NftMatch match);
+  NftRule& Interface(uint32_t key, const std::string& name, NftMatch match);
+  NftRule& Lookup(const std::string& map, uint32_t target);
+  NftRule& Translate(uint32_t type, uint32_t address);
+  NftRule& Verdict(int code, const std::string& chain);
+
+  NetlinkMessage message_;
+  uint32_t next_register_ = 0;  // The first one after the key.
+};
+
+// Puts a verdict, as rules and the elements of verdict maps carry it.
+void PutNftVerdict(NetlinkMessage* message, int code, const std::string& chain);
+
+}  // namespace skiff::network

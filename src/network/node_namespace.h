@@ -1,0 +1,72 @@
+// A node's network namespace and its uplink, the veth pair that joins it to the host. The namespace
+// is pinned by a mount in /run, so that traffic flows while Skiff is not running.
+//
+// Threads: the const methods from any; the others from one at a time. Calls block on the kernel.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "network/kernel/rtnetlink.h"
+#include "network/node_layout.h"
+
+namespace skiff::network {
+
+class NodeNamespace {
+ public:
+  // Finds or creates the namespace. The calling thread's namespace is "the host". Also removes the
+  // namespaces of nodes whose process and state directory are both gone.
+  static absl::StatusOr<std::unique_ptr<NodeNamespace>> Open(NodeLayout layout);
+
+  // Creates whatever is missing of the uplink, its addresses and its routes.
+  absl::Status Reconcile();
+  // Removes the namespace and everything that the node has added to the host. Idempotent.
+  absl::Status Remove();
+
+  const NodeLayout& layout() const { return layout_; }
+  const NetworkNamespace& host() const { return host_; }
+  const NetworkNamespace& inside() const { return inside_; }
+  // The name of the host's end of the uplink, and of the node's nftables table on the host.
+  const std::string& name() const { return name_; }
+  std::string overlay_table() const;
+  // Sockets on the host with this mark reach this node's Services, whichever cluster the host's
+  // main routing table sends the Service range to.
+  uint32_t mark() const;
+  // The MTU of pods.
+  int mtu() const { return mtu_; }
+  // Whether Open has created the namespace.
+  bool created() const { return created_; }
+  // What Open found that keeps the host from reaching some of the cluster's addresses.
+  const std::vector<std::string>& warnings() const { return warnings_; }
+
+  Rtnetlink& host_routing() { return host_routing_; }
+  Rtnetlink& inside_routing() { return inside_routing_; }
+  int host_link() const { return host_link_; }
+  int uplink() const { return uplink_; }
+
+ private:
+  NodeNamespace(NodeLayout layout, NetworkNamespace host, NetworkNamespace inside,
+                Rtnetlink host_routing, Rtnetlink inside_routing);
+  absl::Status SetSysctls();
+  absl::Status InspectHost();
+  absl::Status EnsureUplink();
+  absl::Status ConfigureInside();
+  absl::Status ConfigureHost();
+
+  const NodeLayout layout_;
+  const std::string name_;
+  const NetworkNamespace host_;
+  const NetworkNamespace inside_;
+  Rtnetlink host_routing_;
+  Rtnetlink inside_routing_;
+  UniqueFd owner_lock_;
+  std::vector<std::string> warnings_;
+  int mtu_ = 1500;
+  int host_link_ = 0;
+  int uplink_ = 0;
+  bool created_ = false;
+  bool route_services_ = true;
+};
+
+}  // namespace skiff::network

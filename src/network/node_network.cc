@@ -1,0 +1,207 @@
+#include "network/node_network.h"
+
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+
+#include "base/notification.h"
+#include "base/run_on_loop.h"
+#include "base/status.h"
+#include "network/kernel/netlink_monitor.h"
+#include "network/proxy/service_proxy.h"
+#include "network/vxlan/overlay.h"
+
+namespace skiff::network {
+namespace {
+
+// A firewall reload or a network restart is many changes in a row; one repair follows them all.
+constexpr absl::Duration kRepairDelay = absl::Milliseconds(50);
+constexpr absl::Duration kRepairRetry = absl::Seconds(1);
+constexpr absl::Duration kFirstSyncPatience = absl::Seconds(2);
+
+bool RemovesSomething(const NetlinkReply& notification) {
+  switch (notification.type) {
+    case RTM_NEWLINK:
+      return (notification.Fixed<ifinfomsg>().ifi_flags & IFF_UP) == 0;
+    case RTM_DELNEIGH:
+      return (notification.Fixed<ndmsg>().ndm_state & NUD_PERMANENT) != 0;
+    default:
+      return notification.type == RTM_DELLINK || notification.type == RTM_DELADDR ||
+             notification.type == RTM_DELROUTE;
+  }
+}
+
+}  // namespace
+
+class NodeNetwork::Reconciler {
+ public:
+  Reconciler(NodeNamespace* node, NetlinkSocket host, NetlinkSocket inside, client::Client* client,
+             UvExecutor* loop, const Logger& logger)
+      : node_(node),
+        loop_(loop),
+        logger_(logger),
+        host_(std::move(host)),
+        inside_(std::move(inside)),
+        events_(client, loop, "kubelet", "skiff-network", node->layout().node_name),
+        tables_(node, &host_, &inside_),
+        proxy_(node, &tables_, client, loop, &events_, logger, [this] { OnProgrammed(); }),
+        overlay_(node, &host_, client, loop, &events_, logger),
+        patience_timer_(loop->PostAfter(kFirstSyncPatience, [this] { EndWaiting(); })) {}
+  ~Reconciler() {
+    loop_->Cancel(repair_timer_);
+    loop_->Cancel(patience_timer_);
+  }
+
+  absl::Status WatchKernel() {
+    SKIFF_RETURN_IF_ERROR(Watch(node_->host(), NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, host_.port(),
+                                [this](const NetlinkReply& change) {
+                                  return ChangesNftTable(change, node_->name()) ||
+                                         ChangesNftTable(change, node_->overlay_table());
+                                }));
+    SKIFF_RETURN_IF_ERROR(
+        Watch(node_->inside(), NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, inside_.port(),
+              [](const NetlinkReply& change) { return ChangesNftTable(change, kNodeTable); }));
+    SKIFF_RETURN_IF_ERROR(
+        Watch(node_->host(), NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE},
+              node_->host_routing().port(),
+              [this](const NetlinkReply& change) { return OnHostChange(change); }));
+    return Watch(node_->inside(), NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_NEIGH},
+                 node_->inside_routing().port(), [this](const NetlinkReply& change) {
+                   const int link = LinkOfNotification(change);
+                   return RemovesSomething(change) && link != 0 &&
+                          (link == node_->uplink() || link == overlay_.device()) &&
+                          !IsOwnChange(change);
+                 });
+  }
+
+  ServiceProxy& proxy() { return proxy_; }
+  Notification& first_sync() { return first_sync_; }
+
+ private:
+  absl::Status Watch(const NetworkNamespace& space, int family, const std::vector<int>& groups,
+                     uint32_t own_port, std::function<bool(const NetlinkReply&)> matters) {
+    SKIFF_ASSIGN_OR_RETURN(NetlinkSocket socket, space.OpenNetlink(family));
+    SKIFF_RETURN_IF_ERROR(socket.Subscribe(groups, own_port));
+    monitors_.push_back(std::make_unique<NetlinkMonitor>(
+        loop_, std::move(socket), std::move(matters), [this, family] {
+          rules_changed_ |= family == NETLINK_NETFILTER;
+          ScheduleRepair(kRepairDelay);
+        }));
+    return absl::OkStatus();
+  }
+
+  // The kernel does not name the sender of link notifications. A link that is still down after this
+  // process has created it is up by the time the notification is read.
+  bool IsOwnChange(const NetlinkReply& change) {
+    if (change.type != RTM_NEWLINK) return false;
+    const std::string name = change.After<ifinfomsg>().String(IFLA_IFNAME);
+    return node_->inside_routing().GetLink(name).value_or(Link()).up;
+  }
+
+  bool OnHostChange(const NetlinkReply& change) {
+    if (change.type == RTM_NEWADDR || change.type == RTM_DELADDR) overlay_.ScheduleSync();
+    return RemovesSomething(change) && LinkOfNotification(change) == node_->host_link();
+  }
+
+  void ScheduleRepair(absl::Duration delay) {
+    if (repair_timer_ != 0) return;
+    repair_timer_ = loop_->PostAfter(delay, [this] {
+      repair_timer_ = 0;
+      Repair();
+    });
+  }
+
+  void Repair() {
+    if (std::exchange(rules_changed_, false)) {
+      logger_.Info("another program has changed the nftables rules; restoring them");
+      proxy_.Rebuild();
+    }
+    if (const absl::Status status = node_->Reconcile(); !status.ok()) {
+      logger_.Error("cannot repair the node's network: %s", status.message());
+      ScheduleRepair(kRepairRetry);
+    }
+    overlay_.Rebuild();
+  }
+
+  void OnProgrammed() {
+    if (patience_timer_ == 0) return;
+    // The setting exists once a rule has loaded conntrack. Without it, a packet outside the TCP
+    // window skips reverse NAT and resets its connection.
+    node_->inside().SetSysctl("netfilter/nf_conntrack_tcp_be_liberal", "1").IgnoreError();
+    loop_->Cancel(std::exchange(patience_timer_, 0));
+    EndWaiting();
+  }
+
+  void EndWaiting() {
+    if (!std::exchange(waited_, true)) first_sync_.Notify();
+  }
+
+  NodeNamespace* const node_;
+  UvExecutor* const loop_;
+  const Logger logger_;
+  NetlinkSocket host_;
+  NetlinkSocket inside_;
+  client::EventRecorder events_;
+  ProxyTables tables_;
+  ServiceProxy proxy_;
+  Overlay overlay_;
+  std::vector<std::unique_ptr<NetlinkMonitor>> monitors_;
+  Notification first_sync_;
+  Executor::TimerId patience_timer_;
+  Executor::TimerId repair_timer_ = 0;
+  bool rules_changed_ = false;
+  bool waited_ = false;
+};
+
+NodeNetwork::NodeNetwork(UvExecutor* loop) : loop_(loop) {}
+
+NodeNetwork::~NodeNetwork() { Stop(/*remove=*/false).IgnoreError(); }
+
+absl::StatusOr<std::unique_ptr<NodeNetwork>> NodeNetwork::Open(NodeLayout layout,
+                                                               client::Client* client,
+                                                               UvExecutor* loop, Logger logger) {
+  std::unique_ptr<NodeNetwork> out(new NodeNetwork(loop));
+  SKIFF_ASSIGN_OR_RETURN(out->node_, NodeNamespace::Open(std::move(layout)));
+  NodeNamespace* const node = out->node_.get();
+  for (const std::string& warning : node->warnings()) logger.Warning("%s", warning);
+  const auto start = [&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(out->pods_, PodLinks::Open(node));
+    SKIFF_ASSIGN_OR_RETURN(NetlinkSocket host, node->host().OpenNetlink(NETLINK_NETFILTER));
+    SKIFF_ASSIGN_OR_RETURN(NetlinkSocket inside, node->inside().OpenNetlink(NETLINK_NETFILTER));
+    out->reconciler_ = std::make_unique<Reconciler>(node, std::move(host), std::move(inside),
+                                                    client, loop, logger);
+    return out->reconciler_->WatchKernel();
+  };
+  absl::Status status = absl::UnavailableError("the network's event loop has stopped");
+  RunOnLoop(loop, [&] { status = start(); });
+  if (status.ok()) return out;
+  out->Stop(/*remove=*/false).IgnoreError();
+  if (node->created()) node->Remove().IgnoreError();
+  return status;
+}
+
+void NodeNetwork::AwaitServices() { reconciler_->first_sync().WaitForNotification(); }
+
+absl::Status NodeNetwork::Stop(bool remove) {
+  if (reconciler_ != nullptr) RunOnLoop(loop_, [this] { reconciler_.reset(); });
+  if (!remove) return absl::OkStatus();
+  absl::Status result = pods_->Remove();
+  result.Update(node_->Remove());
+  return result;
+}
+
+absl::StatusOr<UniqueFd> NodeNetwork::BindForService(const std::string& service, int type,
+                                                     uint16_t port) {
+  const uint32_t router = node_->layout().router();
+  SKIFF_ASSIGN_OR_RETURN(UniqueFd socket, node_->inside().Bind(type, router, port));
+  RouteService(service, {router, port});
+  return socket;
+}
+
+void NodeNetwork::RouteService(const std::string& service, Backend backend) {
+  RunOnLoop(loop_, [&] {
+    if (reconciler_ != nullptr) reconciler_->proxy().SetBuiltinBackend(service, backend);
+  });
+}
+
+}  // namespace skiff::network

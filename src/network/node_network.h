@@ -1,0 +1,50 @@
+// One node's data plane: its namespace, pod links, Service proxy and overlay. It repairs what
+// somebody else deletes. What it has programmed stays in force after it stops.
+//
+// Threads: any but the loop's. Calls block.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/log.h"
+#include "base/uv_executor.h"
+#include "client/client.h"
+#include "network/pod_links.h"
+#include "network/proxy/port_routes.h"
+
+namespace skiff::network {
+
+class NodeNetwork {
+ public:
+  // `client` and `loop` outlive the result.
+  static absl::StatusOr<std::unique_ptr<NodeNetwork>> Open(NodeLayout layout,
+                                                           client::Client* client, UvExecutor* loop,
+                                                           Logger logger);
+  ~NodeNetwork();
+
+  // Waits until Services are programmed. Gives up after a moment if the API is not available.
+  void AwaitServices();
+  // Stops following the API. With `remove`, removes everything from the kernel. Idempotent.
+  absl::Status Stop(bool remove);
+
+  // Binds a socket of `type` inside the node's namespace, and sends the traffic of the Service
+  // "NAMESPACE/NAME" to it. The socket is not listening yet. `port` is below 1024.
+  absl::StatusOr<UniqueFd> BindForService(const std::string& service, int type, uint16_t port);
+  // Sends the traffic of that Service to `backend`.
+  void RouteService(const std::string& service, Backend backend);
+
+  PodLinks* pods() { return pods_.get(); }
+  const NodeNamespace& node() const { return *node_; }
+
+ private:
+  class Reconciler;
+  explicit NodeNetwork(UvExecutor* loop);
+
+  UvExecutor* const loop_;
+  std::unique_ptr<NodeNamespace> node_;
+  std::unique_ptr<PodLinks> pods_;
+  std::unique_ptr<Reconciler> reconciler_;  // Used and destroyed on the loop.
+};
+
+}  // namespace skiff::network

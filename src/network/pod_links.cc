@@ -1,0 +1,171 @@
+#include "network/pod_links.h"
+
+#include <filesystem>
+#include <fstream>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "base/status.h"
+
+namespace skiff::network {
+namespace {
+
+constexpr uint32_t kFirstPodNumber = 2;
+constexpr char kPodInterface[] = "eth0";
+
+std::string PodLinkName(uint32_t number) { return absl::StrCat(kPodLinkPrefix, number); }
+
+}  // namespace
+
+PodLinks::PodLinks(const NodeNamespace* node, Rtnetlink routing)
+    : node_(node), lease_dir_(node->layout().state_dir + "/leases"), routing_(std::move(routing)) {}
+
+absl::StatusOr<std::unique_ptr<PodLinks>> PodLinks::Open(const NodeNamespace* node) {
+  SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open(node->inside()));
+  std::unique_ptr<PodLinks> out(new PodLinks(node, std::move(routing)));
+  std::error_code error;
+  std::filesystem::create_directories(out->lease_dir_, error);
+  if (error) return ErrnoStatus(error.value(), out->lease_dir_);
+  MutexLock lock(&out->mutex_);
+  for (const auto& entry : std::filesystem::directory_iterator(out->lease_dir_, error)) {
+    uint32_t number = 0;
+    // A name with an extension is a lease that was never completed.
+    if (!entry.path().has_extension() && std::ifstream(entry.path()) >> number) {
+      out->leases_[entry.path().filename()] = number;
+    }
+  }
+  return out;
+}
+
+// Numbers are given in a cycle, so that a released address is reused as late as possible.
+absl::StatusOr<uint32_t> PodLinks::Lease(const std::string& pod_uid) {
+  if (const auto known = leases_.find(pod_uid); known != leases_.end()) return known->second;
+  std::set<uint32_t> taken;
+  for (const auto& [uid, number] : leases_) taken.insert(number);
+  const Subnet& subnet = node_->layout().pods;
+  const uint32_t count = ~subnet.mask() - kFirstPodNumber;
+  for (uint32_t i = 0; i < count; ++i) {
+    const uint32_t number = kFirstPodNumber + next_;
+    next_ = (next_ + 1) % count;
+    if (taken.contains(number)) continue;
+    const std::string path = absl::StrCat(lease_dir_, "/", pod_uid);
+    const std::string temporary = path + ".new";
+    if (!(std::ofstream(temporary) << number << std::flush) ||
+        rename(temporary.c_str(), path.c_str()) != 0) {
+      return ErrnoStatus(errno, absl::StrCat("record the pod's address in ", path));
+    }
+    return leases_[pod_uid] = number;
+  }
+  return absl::ResourceExhaustedError(
+      absl::StrCat("every address of the pod subnet ", subnet.ToString(), " is taken: ", count,
+                   " pods have one each; delete some, or give the node a larger subnet"));
+}
+
+absl::Status PodLinks::EnsurePair(uint32_t number, const NetworkNamespace& pod,
+                                  Rtnetlink* pod_routing) {
+  const NodeLayout& layout = node_->layout();
+  const VethEnd outer{PodLinkName(number), MacFor(layout.router())};
+  const VethEnd inner{kPodInterface, MacFor(layout.pods.base + number)};
+  absl::Status added = routing_.AddVeth(outer, inner, pod, node_->mtu());
+  if (!absl::IsAlreadyExists(added)) return added;
+  if (routing_.GetLink(outer.name).ok() && pod_routing->GetLink(inner.name).ok()) {
+    return absl::OkStatus();
+  }
+  // One end leads to an earlier pod or to an earlier namespace of this node.
+  SKIFF_RETURN_IF_ERROR(routing_.DeleteLink(outer.name));
+  SKIFF_RETURN_IF_ERROR(pod_routing->DeleteLink(inner.name));
+  return routing_.AddVeth(outer, inner, pod, node_->mtu());
+}
+
+absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t head_pid) {
+  SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace pod, NetworkNamespace::OfProcess(head_pid));
+  SKIFF_ASSIGN_OR_RETURN(Rtnetlink pod_routing, Rtnetlink::Open(pod));
+  const NodeLayout& layout = node_->layout();
+  MutexLock lock(&mutex_);
+  SKIFF_ASSIGN_OR_RETURN(const uint32_t number, Lease(pod_uid));
+  const uint32_t address = layout.pods.base + number;
+  SKIFF_RETURN_IF_ERROR(EnsurePair(number, pod, &pod_routing));
+  SKIFF_ASSIGN_OR_RETURN(const Link outer, routing_.GetLink(PodLinkName(number)));
+  SKIFF_ASSIGN_OR_RETURN(const Link inner, pod_routing.GetLink(kPodInterface));
+  SKIFF_RETURN_IF_ERROR(routing_.SetUp(outer.index));
+  SKIFF_RETURN_IF_ERROR(routing_.SetRoute({.destination = {address, 32}, .link = outer.index}));
+  SKIFF_RETURN_IF_ERROR(pod_routing.SetAddress(inner.index, address));
+  SKIFF_RETURN_IF_ERROR(pod_routing.SetUp(inner.index));
+  SKIFF_RETURN_IF_ERROR(pod_routing.SetRoute({.link = inner.index, .gateway = layout.router()}));
+  return PodAddress{FormatIpv4(address), 32, FormatIpv4(layout.router())};
+}
+
+absl::Status PodLinks::Release(const std::string& pod_uid) {
+  const std::string path = absl::StrCat(lease_dir_, "/", pod_uid);
+  if (unlink(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, path);
+  leases_.erase(pod_uid);
+  return absl::OkStatus();
+}
+
+absl::Status PodLinks::Detach(const std::string& pod_uid) {
+  std::string link;
+  {
+    MutexLock lock(&mutex_);
+    const auto lease = leases_.find(pod_uid);
+    if (lease == leases_.end()) return absl::OkStatus();
+    link = PodLinkName(lease->second);
+  }
+  // Deleting a link waits for an RCU grace period; other pods start meanwhile.
+  SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open(node_->inside()));
+  SKIFF_RETURN_IF_ERROR(routing.DeleteLink(link));
+  MutexLock lock(&mutex_);
+  return Release(pod_uid);
+}
+
+absl::Status PodLinks::Retain(const std::set<std::string>& pod_uids) {
+  MutexLock lock(&mutex_);
+  std::set<uint32_t> kept;
+  std::vector<std::string> gone;
+  for (const auto& [uid, number] : leases_) {
+    if (pod_uids.contains(uid)) {
+      kept.insert(number);
+    } else {
+      gone.push_back(uid);
+    }
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<Link> links, routing_.Links());
+  for (const Link& link : links) {
+    absl::string_view suffix = link.name;
+    uint32_t number = 0;
+    if (absl::ConsumePrefix(&suffix, kPodLinkPrefix) && absl::SimpleAtoi(suffix, &number) &&
+        !kept.contains(number)) {
+      SKIFF_RETURN_IF_ERROR(routing_.DeleteLink(link.name));
+    }
+  }
+  for (const std::string& uid : gone) SKIFF_RETURN_IF_ERROR(Release(uid));
+  return absl::OkStatus();
+}
+
+bool PodLinks::HasLease(const std::string& pod_uid) const {
+  MutexLock lock(&mutex_);
+  return leases_.contains(pod_uid);
+}
+
+absl::Status PodLinks::Remove() {
+  SKIFF_RETURN_IF_ERROR(Retain({}));
+  std::error_code error;
+  std::filesystem::remove_all(lease_dir_, error);
+  return error ? ErrnoStatus(error.value(), lease_dir_) : absl::OkStatus();
+}
+
+absl::Status RemoveLegacyBridge(const std::string& name) {
+  SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open());
+  if (!routing.GetLink(name).ok()) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<Link> links, routing.Links());
+  for (const Link& link : links) {
+    if (link.kind == "veth" &&
+        (absl::StartsWith(link.name, name + "p") || link.name == name + "svc")) {
+      SKIFF_RETURN_IF_ERROR(routing.DeleteLink(link.name));
+    }
+  }
+  return routing.DeleteLink(name);
+}
+
+}  // namespace skiff::network

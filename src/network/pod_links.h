@@ -1,0 +1,54 @@
+// Pod addresses (IPAM) and pod links. Each pod has a veth pair from eth0 in its own namespace to
+// the node's namespace, which routes between them. A file per pod records its address, so every
+// call may be repeated, also by the next process.
+//
+// Threads: any. Calls block on the kernel briefly.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "base/mutex.h"
+#include "network/node_namespace.h"
+#include "network/pod_network.h"
+
+namespace skiff::network {
+
+class PodLinks final : public PodNetwork {
+ public:
+  // `node` outlives the result.
+  static absl::StatusOr<std::unique_ptr<PodLinks>> Open(const NodeNamespace* node);
+
+  // Also recreates a link that was deleted.
+  absl::StatusOr<PodAddress> Attach(const std::string& pod_uid, int64_t head_pid) override;
+  absl::Status Detach(const std::string& pod_uid) override;
+  // Also deletes pod links that have no lease.
+  absl::Status Retain(const std::set<std::string>& pod_uids) override;
+
+  bool HasLease(const std::string& pod_uid) const;
+  // Deletes every pod link and lease.
+  absl::Status Remove();
+
+ private:
+  PodLinks(const NodeNamespace* node, Rtnetlink routing);
+  absl::StatusOr<uint32_t> Lease(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status Release(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status EnsurePair(uint32_t number, const NetworkNamespace& pod, Rtnetlink* pod_routing)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  const NodeNamespace* const node_;
+  const std::string lease_dir_;
+  mutable Mutex mutex_;
+  Rtnetlink routing_ ABSL_GUARDED_BY(mutex_);
+  // Each pod's number in the subnet, by its UID.
+  std::map<std::string, uint32_t> leases_ ABSL_GUARDED_BY(mutex_);
+  uint32_t next_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+// Deletes a bridge of version 0.1 and the host ends of its pods. Attach then reconnects those pods
+// with the same addresses. OK if there is no such bridge.
+absl::Status RemoveLegacyBridge(const std::string& name);
+
+}  // namespace skiff::network

@@ -1,0 +1,170 @@
+#include "network/proxy/port_routes.h"
+
+#include <netinet/in.h>
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "k8s.io/api/discovery/v1/generated.pb.h"
+
+namespace skiff::network {
+namespace {
+
+uint8_t ProtocolNumber(const std::string& name) {
+  if (name == "UDP") return IPPROTO_UDP;
+  return name == "SCTP" ? IPPROTO_SCTP : IPPROTO_TCP;
+}
+
+// Ready endpoints, or if there are none, those that still serve while they terminate (KEP-1669).
+class UsableEndpoints {
+ public:
+  void Add(const Backend& backend, const discoveryv1::EndpointConditions& conditions) {
+    if (!conditions.has_ready() || conditions.ready()) {
+      ready_.insert(backend);
+    } else if (conditions.terminating() && (!conditions.has_serving() || conditions.serving())) {
+      terminating_.insert(backend);
+    }
+  }
+  std::vector<Backend> Backends() const {
+    const std::set<Backend>& chosen = ready_.empty() ? terminating_ : ready_;
+    return {chosen.begin(), chosen.end()};
+  }
+
+ private:
+  std::set<Backend> ready_;
+  std::set<Backend> terminating_;
+};
+
+struct PortEndpoints {
+  Balancing cluster;
+  Balancing local;
+};
+
+PortEndpoints EndpointsOfPort(const corev1::ServicePort& port,
+                              const std::vector<api::ObjectPtr>& slices,
+                              const std::string& node_name) {
+  UsableEndpoints cluster;
+  UsableEndpoints local;
+  for (const api::ObjectPtr& object : slices) {
+    const auto& slice = object->As<discoveryv1::EndpointSlice>();
+    const auto target =
+        std::find_if(slice.ports().begin(), slice.ports().end(), [&](const auto& p) {
+          return p.name() == port.name() && p.protocol() == port.protocol() && p.port() > 0;
+        });
+    if (slice.address_type() != "IPv4" || target == slice.ports().end()) continue;
+    for (const discoveryv1::Endpoint& endpoint : slice.endpoints()) {
+      const auto address =
+          endpoint.addresses().empty() ? std::nullopt : ParseIpv4(endpoint.addresses(0));
+      if (!address) continue;
+      const Backend backend{*address, static_cast<uint16_t>(target->port())};
+      cluster.Add(backend, endpoint.conditions());
+      if (endpoint.node_name() == node_name) local.Add(backend, endpoint.conditions());
+    }
+  }
+  PortEndpoints out{{.backends = cluster.Backends()}, {.backends = local.Backends()}};
+  out.local.drop = out.local.backends.empty() && !out.cluster.backends.empty();
+  return out;
+}
+
+// Routes for a port on all of the node's addresses. The host address is this node's alone. The
+// machine's other addresses are shared with other programs, so the port is reserved first.
+void AddNodeRoutes(Frontend frontend, const Balancing& internal, const Balancing& external,
+                   bool on_machine, const NodeLayout& node, std::vector<PortRoute>* routes) {
+  frontend.address = node.host_address();
+  routes->push_back({.frontend = frontend, .internal = internal, .external = external});
+  frontend.address = node.node_address();
+  if (frontend.address != node.host_address()) {
+    routes->push_back({.frontend = frontend, .internal = internal});
+  }
+  frontend.address = 0;
+  if (on_machine) {
+    routes->push_back({.frontend = frontend, .external = external, .reserves_port = true});
+  }
+}
+
+}  // namespace
+
+std::string Frontend::ToString() const {
+  const char* name = protocol == IPPROTO_UDP ? "UDP" : protocol == IPPROTO_TCP ? "TCP" : "SCTP";
+  return absl::StrCat(FormatIpv4(address), ":", port, "/", name);
+}
+
+bool Balancing::Has(const Backend& backend) const {
+  return std::binary_search(backends.begin(), backends.end(), backend);
+}
+
+std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
+                                       const std::vector<api::ObjectPtr>& slices,
+                                       const std::optional<Backend>& builtin,
+                                       const NodeLayout& node) {
+  const corev1::ServiceSpec& spec = service.spec();
+  const std::optional<uint32_t> cluster_ip = ParseIpv4(spec.cluster_ip());
+  std::vector<PortRoute> routes;
+  if (!cluster_ip ||
+      service.metadata().labels().count("service.kubernetes.io/service-proxy-name") != 0) {
+    return routes;
+  }
+  for (const corev1::ServicePort& port : spec.ports()) {
+    PortEndpoints endpoints = EndpointsOfPort(port, slices, node.node_name);
+    if (builtin) endpoints.cluster = endpoints.local = {.backends = {*builtin}};
+    if (spec.session_affinity() == "ClientIP") {
+      endpoints.cluster.affinity_seconds = endpoints.local.affinity_seconds =
+          spec.session_affinity_config().client_ip().timeout_seconds();
+    }
+    const auto by_policy = [&](const std::string& policy) -> const Balancing& {
+      return policy == "Local" ? endpoints.local : endpoints.cluster;
+    };
+    const Balancing& external = by_policy(spec.external_traffic_policy());
+    Frontend frontend{*cluster_ip, ProtocolNumber(port.protocol()),
+                      static_cast<uint16_t>(port.port())};
+    routes.push_back({.frontend = frontend,
+                      .internal = by_policy(spec.internal_traffic_policy()),
+                      .is_cluster_ip = true});
+    for (const std::string& text : spec.external_ips()) {
+      frontend.address = ParseIpv4(text).value_or(0);
+      if (frontend.address == 0) continue;
+      routes.push_back({.frontend = frontend, .internal = endpoints.cluster});
+      if (node.primary) routes.back().external = external;
+    }
+    frontend.port = port.node_port();
+    if (frontend.port != 0) {
+      AddNodeRoutes(frontend, endpoints.cluster, external, node.primary, node, &routes);
+    }
+  }
+  return routes;
+}
+
+std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& node) {
+  std::vector<PortRoute> routes;
+  const uint32_t address = ParseIpv4(pod.status().pod_ip()).value_or(0);
+  const std::string& phase = pod.status().phase();
+  // A pod on the host's network binds its ports itself.
+  if (!node.pods.Contains(address) || address == node.host_address() || phase == "Succeeded" ||
+      phase == "Failed") {
+    return routes;
+  }
+  for (const auto* containers : {&pod.spec().init_containers(), &pod.spec().containers()}) {
+    for (const corev1::Container& container : *containers) {
+      for (const corev1::ContainerPort& port : container.ports()) {
+        const auto host_ip = ParseIpv4(port.host_ip().empty() ? "0.0.0.0" : port.host_ip());
+        if (port.host_port() == 0 || !host_ip) continue;
+        const Balancing target{
+            .backends = {{address, static_cast<uint16_t>(port.container_port())}}};
+        const Frontend frontend{*host_ip, ProtocolNumber(port.protocol()),
+                                static_cast<uint16_t>(port.host_port())};
+        if (frontend.address == 0) {
+          AddNodeRoutes(frontend, target, target, /*on_machine=*/true, node, &routes);
+          continue;
+        }
+        routes.push_back({.frontend = frontend,
+                          .external = target,
+                          .reserves_port = frontend.address != node.host_address()});
+        if (!kLoopbackSubnet.Contains(frontend.address)) routes.back().internal = target;
+      }
+    }
+  }
+  return routes;
+}
+
+}  // namespace skiff::network

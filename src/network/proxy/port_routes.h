@@ -1,0 +1,64 @@
+// Turns Services, EndpointSlices and pods into the routes that the Service proxy programs.
+//
+// Threads: any; pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/object.h"
+#include "network/node_layout.h"
+
+namespace skiff::network {
+
+// What a client connects to. The address 0 means every address of the host.
+struct Frontend {
+  uint32_t address = 0;
+  uint8_t protocol = 0;  // IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP
+  uint16_t port = 0;
+
+  std::string ToString() const;
+  auto operator<=>(const Frontend&) const = default;
+};
+
+struct Backend {
+  uint32_t address = 0;
+  uint16_t port = 0;
+  auto operator<=>(const Backend&) const = default;
+};
+
+struct Balancing {
+  std::vector<Backend> backends;  // Sorted, without duplicates.
+  uint32_t affinity_seconds = 0;  // 0: each connection picks a backend at random.
+  // Without backends, connections are refused; but they are dropped if the traffic policy is Local
+  // and other nodes have endpoints, as kube-proxy does.
+  bool drop = false;
+
+  bool Has(const Backend& backend) const;
+  bool operator==(const Balancing&) const = default;
+};
+
+struct PortRoute {
+  Frontend frontend;
+  std::optional<Balancing>
+      internal;  // For connections that enter the node's namespace as they are.
+  std::optional<Balancing> external;  // For connections that arrive at the host.
+  // The external route takes a port of the machine, and needs a socket bound there.
+  bool reserves_port = false;
+  // Of two routes with one frontend, a ClusterIP's wins.
+  bool is_cluster_ip = false;
+};
+
+// `slices` are the Service's EndpointSlices. If `builtin` is set, it is the only endpoint, whatever
+// the slices say: the API server and DNS are served by Skiff itself.
+std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
+                                       const std::vector<api::ObjectPtr>& slices,
+                                       const std::optional<Backend>& builtin,
+                                       const NodeLayout& node);
+
+// The routes of a pod's host ports.
+std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& node);
+
+}  // namespace skiff::network

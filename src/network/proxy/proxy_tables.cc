@@ -1,0 +1,227 @@
+#include "network/proxy/proxy_tables.h"
+
+#include <netinet/in.h>
+
+#include "base/fnv1a.h"
+#include "base/status.h"
+#include "network/kernel/conntrack.h"
+
+namespace skiff::network {
+namespace {
+
+// Entry ports lie above the ports of the servers at the router address, and above VXLAN's.
+constexpr uint32_t kFirstEntryPort = 5000;
+constexpr uint32_t kEntryPortCount = 65536 - kFirstEntryPort;
+// The chains of actions that are no longer used stay until the next rebuild.
+constexpr size_t kSpareActions = 1024;
+
+NftTuple KeyOf(const Frontend& frontend) {
+  NftTuple key;
+  if (frontend.address != 0) key.Address(frontend.address);
+  return key.Protocol(frontend.protocol).Port(frontend.port);
+}
+
+NftTuple ValueOf(const Backend& backend) {
+  return NftTuple().Address(backend.address).Port(backend.port);
+}
+
+ProxyAction ActionOf(const Balancing& balancing) {
+  const auto count = static_cast<uint32_t>(balancing.backends.size());
+  return {count, count > 1 ? balancing.affinity_seconds : 0, balancing.drop};
+}
+
+}  // namespace
+
+struct ProxyTables::Changes {
+  NftBatch inside;
+  NftBatch host;
+  bool udp = false;
+  bool host_udp = false;
+  bool affinity = false;
+};
+
+ProxyTables::ProxyTables(const NodeNamespace* node, NetlinkSocket* host, NetlinkSocket* inside)
+    : node_(node), host_(host), inside_(inside) {}
+
+void ProxyTables::Set(const std::string& owner, std::vector<PortRoute> routes) {
+  if (const auto old = routes_.extract(owner)) {
+    for (const PortRoute& route : old.mapped()) {
+      dirty_.insert(route.frontend);
+      owners_[route.frontend].erase(owner);
+      if (owners_[route.frontend].empty()) owners_.erase(route.frontend);
+    }
+  }
+  for (const PortRoute& route : routes) {
+    dirty_.insert(route.frontend);
+    owners_[route.frontend].insert(owner);
+  }
+  if (!routes.empty()) routes_[owner] = std::move(routes);
+}
+
+std::pair<const Balancing*, const Balancing*> ProxyTables::Winners(const Frontend& frontend) const {
+  const Balancing* internal = nullptr;
+  const Balancing* external = nullptr;
+  const auto owners = owners_.find(frontend);
+  if (owners == owners_.end()) return {nullptr, nullptr};
+  for (const std::string& owner : owners->second) {
+    for (const PortRoute& route : routes_.at(owner)) {
+      if (route.frontend != frontend) continue;
+      if (route.is_cluster_ip && route.internal) return {&*route.internal, nullptr};
+      if (internal == nullptr && route.internal) internal = &*route.internal;
+      if (external == nullptr && route.external) external = &*route.external;
+    }
+  }
+  return {internal, external};
+}
+
+uint32_t ProxyTables::ActionNumber(const Balancing& balancing, Changes* changes) {
+  const auto [action, added] = actions_.emplace(ActionOf(balancing), actions_.size() + 1);
+  if (added) AddProxyAction(action->first, action->second, &changes->inside);
+  return action->second;
+}
+
+void ProxyTables::Program(const Frontend& frontend, const Balancing* wanted, Changes* changes) {
+  const auto found = programmed_.find(frontend);
+  const Balancing* current = found == programmed_.end() ? nullptr : &found->second;
+  if (current == wanted || (current != nullptr && wanted != nullptr && *current == *wanted)) return;
+  NftBatch& batch = changes->inside;
+  if (current == nullptr || wanted == nullptr || ActionOf(*current) != ActionOf(*wanted)) {
+    if (current != nullptr) batch.DeleteElement(kServicesMap, KeyOf(frontend));
+    if (wanted != nullptr) {
+      batch.AddElement(kServicesMap,
+                       {KeyOf(frontend), NftTuple().Mark(ActionNumber(*wanted, changes))});
+    }
+  }
+  const size_t had = current == nullptr ? 0 : current->backends.size();
+  const size_t has = wanted == nullptr ? 0 : wanted->backends.size();
+  for (size_t i = 0; i < std::max(had, has); ++i) {
+    if (i < had && i < has && current->backends[i] == wanted->backends[i]) continue;
+    if (i < had) batch.DeleteElement(kEndpointsMap, KeyOf(frontend).Mark(i));
+    if (i < has) {
+      batch.AddElement(kEndpointsMap, {KeyOf(frontend).Mark(i), ValueOf(wanted->backends[i])});
+    }
+  }
+  changes->udp |= frontend.protocol == IPPROTO_UDP;
+  changes->affinity |= current != nullptr && ActionOf(*current).affinity_seconds != 0;
+  if (wanted == nullptr) {
+    programmed_.erase(found);
+  } else {
+    programmed_[frontend] = *wanted;
+  }
+}
+
+// The search starts at a hash, so that a frontend usually gets the same port after a restart.
+uint16_t ProxyTables::FreeEntryPort(const Frontend& frontend) const {
+  const uint64_t hash = Fnv1a(KeyOf(frontend).bytes()) >> 1;
+  for (uint32_t i = 0; i < kEntryPortCount; ++i) {
+    const auto port = static_cast<uint16_t>(kFirstEntryPort + (hash + i) % kEntryPortCount);
+    if (!programmed_.contains({node_->layout().router(), frontend.protocol, port})) return port;
+  }
+  return 0;
+}
+
+void ProxyTables::Publish(const Frontend& frontend, const Balancing* wanted, Changes* changes) {
+  const uint32_t router = node_->layout().router();
+  const char* const map = frontend.address == 0 ? kMachinePortsMap : kAddressPortsMap;
+  auto entry = entry_ports_.find(frontend);
+  const bool published = entry != entry_ports_.end();
+  if (!published) {
+    const uint16_t port = wanted == nullptr ? 0 : FreeEntryPort(frontend);
+    if (port == 0) return;
+    entry = entry_ports_.emplace(frontend, port).first;
+    changes->host.AddElement(map, {KeyOf(frontend), ValueOf({router, port})});
+  }
+  Program({router, frontend.protocol, entry->second}, wanted, changes);
+  if (wanted == nullptr) {
+    changes->host.DeleteElement(map, KeyOf(frontend));
+    entry_ports_.erase(entry);
+  }
+  changes->host_udp |= frontend.protocol == IPPROTO_UDP && (!published || wanted == nullptr);
+}
+
+absl::Status ProxyTables::Flush() {
+  Changes changes{NftBatch(kNodeTable), NftBatch(node_->name())};
+  const bool rebuild = rebuild_ || actions_.size() > programmed_.size() + kSpareActions;
+  std::vector<NftElement> affinities;
+  if (rebuild) {
+    SKIFF_ASSIGN_OR_RETURN(affinities, ListNftElements(inside_, kNodeTable, kAffinityMap));
+    ResetNodeTable(node_->layout(), &changes.inside);
+    ResetHostTable(node_->layout(), node_->name(), &changes.host);
+    programmed_.clear();
+    entry_ports_.clear();
+    actions_.clear();
+    for (const auto& [frontend, owners] : owners_) dirty_.insert(frontend);
+    changes.udp = changes.host_udp = flushed_ || !node_->created();
+  }
+  for (const Frontend& frontend : std::exchange(dirty_, {})) {
+    // The router address is reserved for entry ports.
+    if (frontend.address == node_->layout().router()) continue;
+    const auto [internal, external] = Winners(frontend);
+    Program(frontend, internal, &changes);
+    Publish(frontend, external, &changes);
+  }
+  for (NftElement& element : affinities) {
+    if (element.timeout_ms != 0 && AffinityHolds(element)) {
+      changes.inside.AddElement(kAffinityMap, std::move(element));
+    }
+  }
+  if (!std::exchange(flushed_, true) && node_->created()) changes.udp = false;  // It has no flows.
+  absl::Status status = Commit(&changes);
+  rebuild_ = !status.ok();
+  return status;
+}
+
+absl::Status ProxyTables::Commit(Changes* changes) {
+  SKIFF_RETURN_IF_ERROR(changes->inside.Commit(inside_));
+  SKIFF_RETURN_IF_ERROR(changes->host.Commit(host_));
+  if (changes->affinity) SKIFF_RETURN_IF_ERROR(DeleteStaleAffinity());
+  if (changes->udp) SKIFF_RETURN_IF_ERROR(DeleteStaleFlows());
+  if (changes->host_udp) SKIFF_RETURN_IF_ERROR(DeleteStaleHostFlows());
+  return absl::OkStatus();
+}
+
+bool ProxyTables::AffinityHolds(const NftElement& element) const {
+  const auto found = programmed_.find(
+      {element.key.AddressAt(1), element.key.ProtocolAt(2), element.key.PortAt(3)});
+  return found != programmed_.end() && ActionOf(found->second).affinity_seconds != 0 &&
+         found->second.Has({element.value.AddressAt(0), element.value.PortAt(1)});
+}
+
+// An element that expires in between fails the batch, and the rebuild that follows drops the rest.
+absl::Status ProxyTables::DeleteStaleAffinity() {
+  SKIFF_ASSIGN_OR_RETURN(const auto elements, ListNftElements(inside_, kNodeTable, kAffinityMap));
+  NftBatch batch(kNodeTable);
+  for (const NftElement& element : elements) {
+    if (!AffinityHolds(element)) batch.DeleteElement(kAffinityMap, element.key);
+  }
+  return batch.Commit(inside_);
+}
+
+absl::Status ProxyTables::DeleteStaleFlows() {
+  return DeleteUdpFlows(inside_, [&](const UdpFlow& flow) {
+    const auto found = programmed_.find({flow.address, IPPROTO_UDP, flow.port});
+    if (found == programmed_.end()) return flow.translated() && flow.port != kVxlanPort;
+    return !found->second.Has({flow.target_address, flow.target_port});
+  });
+}
+
+absl::Status ProxyTables::DeleteStaleHostFlows() {
+  SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open(node_->host()));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<LinkAddress> addresses, routing.Addresses());
+  const auto is_local = [&](uint32_t address) {
+    return kLoopbackSubnet.Contains(address) ||
+           std::any_of(addresses.begin(), addresses.end(),
+                       [&](const LinkAddress& local) { return local.address == address; });
+  };
+  return DeleteUdpFlows(host_, [&](const UdpFlow& flow) {
+    auto entry = entry_ports_.find({flow.address, IPPROTO_UDP, flow.port});
+    if (entry == entry_ports_.end() && is_local(flow.address)) {
+      entry = entry_ports_.find({0, IPPROTO_UDP, flow.port});
+    }
+    if (!flow.translated()) return entry != entry_ports_.end();
+    return flow.target_address == node_->layout().router() &&
+           (entry == entry_ports_.end() || entry->second != flow.target_port);
+  });
+}
+
+}  // namespace skiff::network

@@ -1,0 +1,62 @@
+// Keeps the Service proxy's nftables maps equal to a set of routes. A flush sends only the elements
+// that have changed.
+//
+// Threads: one at a time. Flush blocks on the kernel.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "network/node_namespace.h"
+#include "network/proxy/port_routes.h"
+#include "network/proxy/ruleset.h"
+
+namespace skiff::network {
+
+class ProxyTables {
+ public:
+  // `node` outlives this. The sockets are of the family NETLINK_NETFILTER.
+  ProxyTables(const NodeNamespace* node, NetlinkSocket* host, NetlinkSocket* inside);
+
+  // Replaces the routes of one object. If several owners have a route with one frontend, a
+  // ClusterIP wins, and then the owner whose name sorts first.
+  void Set(const std::string& owner, std::vector<PortRoute> routes);
+  // The next flush replaces both tables, each in one transaction. So does the first flush, and the
+  // one after an error. Session affinity is carried over.
+  void Invalidate() { rebuild_ = true; }
+  // Programs the kernel, and then deletes the UDP flows and affinities that have become stale.
+  absl::Status Flush();
+
+ private:
+  struct Changes;
+  // The routes with that frontend that are in force; null where there is none.
+  std::pair<const Balancing*, const Balancing*> Winners(const Frontend& frontend) const;
+  void Program(const Frontend& frontend, const Balancing* wanted, Changes* changes);
+  void Publish(const Frontend& frontend, const Balancing* wanted, Changes* changes);
+  uint32_t ActionNumber(const Balancing& balancing, Changes* changes);
+  uint16_t FreeEntryPort(const Frontend& frontend) const;
+  bool AffinityHolds(const NftElement& element) const;
+  absl::Status Commit(Changes* changes);
+  absl::Status DeleteStaleAffinity();
+  absl::Status DeleteStaleFlows();
+  absl::Status DeleteStaleHostFlows();
+
+  const NodeNamespace* const node_;
+  NetlinkSocket* const host_;
+  NetlinkSocket* const inside_;
+
+  // The desired state.
+  std::map<std::string, std::vector<PortRoute>> routes_;
+  std::map<Frontend, std::set<std::string>> owners_;
+  std::set<Frontend> dirty_;
+  bool rebuild_ = true;
+  bool flushed_ = false;
+
+  // What the kernel has.
+  std::map<Frontend, Balancing> programmed_;
+  std::map<Frontend, uint16_t> entry_ports_;
+  std::map<ProxyAction, uint32_t> actions_;
+};
+
+}  // namespace skiff::network

@@ -1,0 +1,157 @@
+#include "network/proxy/ruleset.h"
+
+#include <netinet/in.h>
+
+#include "absl/strings/str_cat.h"
+
+namespace skiff::network {
+namespace {
+
+constexpr int kDnatPriority = -100;
+constexpr int kSnatPriority = 100;
+constexpr uint32_t kMaxAffinityEntries = 262144;
+constexpr char kActionsMap[] = "actions";
+constexpr char kRememberMap[] = "remember";
+constexpr char kHairpinSet[] = "hairpin";
+
+constexpr NftField kSource = NftField::kSourceAddress;
+constexpr NftField kDestination = NftField::kDestinationAddress;
+constexpr NftField kProtocolField = NftField::kProtocol;
+constexpr NftField kPortField = NftField::kDestinationPort;
+constexpr NftMatch kNot = NftMatch::kIsNot;
+
+void AddNodeSets(const NodeLayout& node, NftBatch* batch) {
+  using enum NftType;
+  batch->AddSet({kServicesMap, {kAddress, kProtocol, kPort}, {kMark}});
+  batch->AddSet({kEndpointsMap, {kAddress, kProtocol, kPort, kMark}, {kAddress, kPort}});
+  batch->AddSet({.name = kAffinityMap,
+                 .key = {kAddress, kAddress, kProtocol, kPort},
+                 .value = {kAddress, kPort},
+                 .dynamic_size = kMaxAffinityEntries});
+  batch->AddSet({.name = kActionsMap, .key = {kMark}, .verdicts = true});
+  batch->AddSet({.name = kRememberMap, .key = {kMark}, .verdicts = true});
+  // nftables cannot compare two fields, so this set holds every pod address paired with itself.
+  batch->AddSet({kHairpinSet, {kAddress, kAddress}});
+  for (uint32_t pod = node.host_address() + 1; node.pods.Contains(pod + 1); ++pod) {
+    batch->AddElement(kHairpinSet, {NftTuple().Address(pod).Address(pod)});
+  }
+}
+
+}  // namespace
+
+void ResetNodeTable(const NodeLayout& node, NftBatch* batch) {
+  batch->ResetTable();
+  AddNodeSets(node, batch);
+  batch->AddChain("refuse");
+  batch->AddRule("refuse", NftRule().Protocol(IPPROTO_TCP).RejectWithTcpReset());
+  batch->AddRule("refuse", NftRule().RejectWithPortUnreachable());
+
+  const std::string in = "prerouting";
+  batch->AddBaseChain(in, "nat", NftHook::kPrerouting, kDnatPriority);
+  // VXLAN packets from a node on the same machine come to the router address and go back to the
+  // host's socket (vxlan/overlay.h says why). Any that are meant for another router would loop.
+  batch->AddRule(in, NftRule()
+                         .DestinationPort(IPPROTO_UDP, kVxlanPort)
+                         .InputInterface(kUplinkName)
+                         .Address(kDestination, {node.router(), 32})
+                         .Dnat(node.host_address()));
+  batch->AddRule(in, NftRule()
+                         .DestinationPort(IPPROTO_UDP, kVxlanPort)
+                         .MaskedAddress(kDestination, ~node.pods.mask(), 0, NftMatch::kIs)
+                         .Drop());
+  batch->AddRule(
+      in,
+      NftRule().Load({kDestination, kProtocolField, kPortField}).ConnectionMarkFrom(kServicesMap));
+  batch->AddRule(in, NftRule().Load({NftField::kConnectionMark}).VerdictFrom(kActionsMap));
+  batch->AddRule(in, NftRule().Address(kDestination, node.services).Goto("refuse"));
+
+  // The client's address is kept unless the reply would not come back through this namespace.
+  const std::string out = "postrouting";
+  batch->AddBaseChain(out, "nat", NftHook::kPostrouting, kSnatPriority);
+  batch->AddRule(out, NftRule().Load({NftField::kConnectionMark}).VerdictFrom(kRememberMap));
+  batch->AddRule(out,
+                 NftRule().Load({kSource, kDestination}).InSet(kHairpinSet).Snat(node.router()));
+  batch->AddRule(out, NftRule()
+                          .WasDnatted()
+                          .InputInterface(kAnyPodLink, kNot)
+                          .OutputInterface(kAnyPodLink, kNot)
+                          .Snat(node.router()));
+}
+
+void AddProxyAction(const ProxyAction& action, uint32_t number, NftBatch* batch) {
+  std::string chain = action.drop ? "drop_traffic" : absl::StrCat("pick_", action.backends);
+  if (action.affinity_seconds != 0) absl::StrAppend(&chain, "_for_", action.affinity_seconds, "s");
+  batch->AddChain(chain);
+  batch->AddElement(kActionsMap, {.key = NftTuple().Mark(number), .chain = chain});
+  if (action.backends == 0) {
+    batch->AddRule(chain, action.drop ? NftRule().Drop() : NftRule().Goto("refuse"));
+    return;
+  }
+  if (action.affinity_seconds != 0) {
+    batch->AddRule(
+        chain,
+        NftRule().Load({kSource, kDestination, kProtocolField, kPortField}).DnatFrom(kAffinityMap));
+    const std::string remember = "remember_" + chain;
+    batch->AddChain(remember);
+    batch->AddRule(remember, NftRule()
+                                 .Load({kSource, NftField::kOriginalAddress, kProtocolField,
+                                        NftField::kOriginalPort})
+                                 .RememberDestination(kAffinityMap, action.affinity_seconds));
+    batch->AddElement(kRememberMap, {.key = NftTuple().Mark(number), .chain = remember});
+  }
+  batch->AddRule(chain, NftRule()
+                            .Load({kDestination, kProtocolField, kPortField})
+                            .AppendRandom(action.backends)
+                            .DnatFrom(kEndpointsMap));
+}
+
+void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBatch* batch) {
+  using enum NftType;
+  batch->ResetTable();
+  batch->AddSet({kAddressPortsMap, {kAddress, kProtocol, kPort}, {kAddress, kPort}});
+  batch->AddSet({kMachinePortsMap, {kProtocol, kPort}, {kAddress, kPort}});
+  // A port on one address, in any node's table, takes precedence over a port on all addresses.
+  for (const NftHook hook : {NftHook::kPrerouting, NftHook::kOutput}) {
+    const std::string name = hook == NftHook::kOutput ? "output" : "prerouting";
+    const std::string exact = name + "_address";
+    const std::string any = name + "_machine";
+    batch->AddBaseChain(exact, "nat", hook, kDnatPriority - 2);
+    batch->AddBaseChain(any, "nat", hook, kDnatPriority - 1);
+    if (hook == NftHook::kPrerouting) {
+      batch->AddRule(exact, NftRule().Address(kDestination, kLoopbackSubnet).Accept());
+    }
+    batch->AddRule(
+        exact,
+        NftRule().Load({kDestination, kProtocolField, kPortField}).DnatFrom(kAddressPortsMap));
+    batch->AddRule(any, NftRule()
+                            .DestinationIsLocal()
+                            .Load({kProtocolField, kPortField})
+                            .DnatFrom(kMachinePortsMap));
+  }
+
+  const std::string out = "postrouting";
+  batch->AddBaseChain(out, "nat", NftHook::kPostrouting, kSnatPriority);
+  batch->AddRule(
+      out, NftRule().InputInterface(host_link).OutputInterface(kAnyHostLink, kNot).Masquerade());
+  // Replies to these two kinds of client would not pass the host's DNAT otherwise.
+  batch->AddRule(
+      out, NftRule().OutputInterface(host_link).Address(kSource, kLoopbackSubnet).Masquerade());
+  batch->AddRule(
+      out,
+      NftRule().OutputInterface(host_link).InputInterface(kAnyHostLink).WasDnatted().Masquerade());
+
+  // Forwarding is on, but other machines reach only what is published. No pod may send VXLAN.
+  batch->AddBaseChain("forward", "filter", NftHook::kForward, 0);
+  batch->AddRule("forward", NftRule()
+                                .NewConnection()
+                                .OutputInterface(host_link)
+                                .InputInterface(kAnyHostLink, kNot)
+                                .WasDnatted(kNot)
+                                .Drop());
+  batch->AddRule("forward", NftRule()
+                                .DestinationPort(IPPROTO_UDP, kVxlanPort)
+                                .Address(kDestination, {node.router(), 32})
+                                .Drop());
+}
+
+}  // namespace skiff::network

@@ -1,0 +1,63 @@
+// The Service proxy (kube-proxy's job): watches Services, EndpointSlices and the node's pods, and
+// programs nftables. The rules that it finds stay in force until its informers have synced.
+//
+// Threads: the loop's.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "base/log.h"
+#include "client/event_recorder.h"
+#include "client/informer.h"
+#include "network/proxy/proxy_tables.h"
+
+namespace skiff::network {
+
+class ServiceProxy {
+ public:
+  // Everything given outlives it. `programmed` is called after each attempt to program the kernel.
+  ServiceProxy(const NodeNamespace* node, ProxyTables* tables, client::Client* client,
+               Executor* loop, client::EventRecorder* events, Logger logger,
+               std::function<void()> programmed);
+  ~ServiceProxy();
+
+  // Sends the traffic of the Service "NAMESPACE/NAME" to `backend` instead of its endpoints.
+  void SetBuiltinBackend(const std::string& service, Backend backend);
+  // Replaces the tables, after somebody else has changed them.
+  void Rebuild();
+
+ private:
+  void OnSlice(const api::ObjectPtr& before, const api::ObjectPtr& now);
+  void OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now);
+  void ScheduleSync();
+  void Sync();
+  void SyncService(const std::string& key);
+  void SyncPod(const std::string& key);
+  // Binds the ports that the routes need, and withdraws the external routes whose port is taken.
+  // Returns false if there is such a route.
+  bool ReservePorts(const std::string& owner, const api::ObjectPtr& object,
+                    std::vector<PortRoute>* routes);
+
+  const NodeNamespace* const node_;
+  ProxyTables* const tables_;
+  Executor* const loop_;
+  client::EventRecorder* const events_;
+  const Logger logger_;
+  const std::function<void()> programmed_;
+  client::Informer services_;
+  client::Informer slices_;
+  client::Informer pods_;
+  std::map<std::string, std::set<std::string>> slices_of_service_;
+  std::map<std::string, Backend> builtin_;
+  // By owner. An invalid descriptor stands for a port that another program has.
+  std::map<std::string, std::map<Frontend, UniqueFd>> reserved_;
+  std::set<std::string> dirty_services_;
+  std::set<std::string> dirty_pods_;
+  Executor::TimerId sync_timer_ = 0;
+  Executor::TimerId retry_timer_ = 0;
+};
+
+}  // namespace skiff::network

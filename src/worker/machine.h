@@ -1,0 +1,80 @@
+// What the nodes of one process have on their machine: for each node the container runtimes and the
+// network, and for all of them the network's event loop and the cluster DNS server.
+//
+// Threads: one at a time, and none of the loops'. Calls block on the kernel.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/cluster_network.h"
+#include "base/uv_executor.h"
+#include "network/dns/cluster_dns.h"
+#include "network/node_network.h"
+#include "node/node.h"
+#include "runtime/image/image_store.h"
+#include "runtime/linux/sandbox_runtime.h"
+
+namespace skiff::worker {
+
+struct MachineOptions {
+  std::string data_dir;  // Absolute. The names of cgroups are derived from it.
+  api::ClusterNetwork network;
+  // The range in which new nodes ask for their subnets. The cluster's own range takes precedence.
+  std::optional<Subnet> preferred_range;
+  // The address at which other machines reach this one, or 0 if the cluster is local to it.
+  uint32_t underlay = 0;
+
+  // These outlive the machine.
+  client::Client* client = nullptr;
+  UvExecutor* kubelet_loop = nullptr;
+  WorkPool* pool = nullptr;
+  runtime::ImageStore* images = nullptr;
+  std::shared_ptr<LogSink> sink;
+};
+
+// The machine's address for a server that others reach at `host`: that address if the machine has
+// it, 0 if it is a loopback address or empty, and otherwise the machine's main address.
+uint32_t UnderlayAddressFor(const std::string& host);
+
+class Machine {
+ public:
+  explicit Machine(MachineOptions options);
+  ~Machine();
+
+  // Registers the node, leases its pod subnet, and opens its runtimes and its network; pods that
+  // are still running are reconnected. `kubelet` has the node's name, state directory and capacity,
+  // and gets the runtimes, the network, the address, and the labels and annotations.
+  absl::Status AddNode(node::NodeOptions* kubelet);
+
+  // Returns a bound socket for each node, at which its pods reach the Service `kubernetes`.
+  absl::StatusOr<std::vector<UniqueFd>> BindApi();
+  // Instead of that: sends the traffic of the Service `kubernetes` to an API server elsewhere.
+  void RouteApi(network::Backend server);
+
+  // Call after the kubelets have stopped and before their loop does. The networks stay in the
+  // kernel, unless `remove` is set or they serve no pod. Idempotent.
+  absl::Status Stop(bool remove);
+
+ private:
+  struct NodeParts {
+    std::string cgroup;
+    std::unique_ptr<runtime::SandboxRuntime> containers;
+    std::unique_ptr<runtime::SandboxRuntime> processes;
+    std::unique_ptr<network::NodeNetwork> network;
+  };
+  absl::StatusOr<network::NodeLayout> Register(int index, node::NodeOptions* kubelet);
+  absl::Status OpenRuntimes(int index, const node::NodeOptions& kubelet, NodeParts* parts);
+  absl::Status OpenNetwork(int index, const network::NodeLayout& layout, NodeParts* parts);
+  absl::Status ServeDns(network::NodeNetwork* network);
+  bool HasPods() const;
+
+  const MachineOptions options_;
+  UvExecutor network_loop_{"skiff-network"};
+  network::dns::ClusterDns dns_;
+  std::vector<NodeParts> nodes_;
+};
+
+}  // namespace skiff::worker
