@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iostream>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -185,8 +186,10 @@ absl::StatusOr<Target> TargetOf(Session& session, const Manifest& manifest) {
   if (!type->namespaced) return Target{*std::move(type), "", name};
   const std::string& own = meta.TextOf("namespace");
   if (!own.empty() && session.namespace_is_explicit() && own != session.name_space()) {
-    return invalid(absl::StrCat("the namespace \"", own, "\" of ", type->Label(name),
-                                " does not match --namespace ", session.name_space()));
+    // kubectl refuses this, but version 0.1 took the manifest's namespace and scripts rely on that.
+    std::cerr << "warning: the namespace \"" << own << "\" of " << type->Label(name)
+              << " does not match --namespace " << session.name_space() << "; using \"" << own
+              << "\"\n";
   }
   return Target{*std::move(type), own.empty() ? session.name_space() : own, name};
 }

@@ -87,8 +87,9 @@ class Commands(unittest.TestCase):
         errors = self.error("apply", "-f", "-", given="\n".join([
             config_map("Bad"), config_map("a", namespace="default"), config_map(7),
             config_map("b")]))
-        self.assertEqual(errors.count("error: standard input: "), 3, errors)
+        self.assertEqual(errors.count("error: standard input: "), 2, errors)
         self.assertIn("does not match --namespace", errors)
+        self.ok("delete", "cm", "a", "-n", "default")
         self.ok("get", "cm", "b")
 
     def test_custom_resources(self):
