@@ -122,7 +122,7 @@ class Cluster:
     def pod(self, name, labels=None, ports=(), serve=(8080,), name_space="default", **spec):
         """A running pod with an echo server on the ports `serve`."""
         marker = uuid.uuid4().hex
-        made = kubectl_support.pod(name, "exec sleep 1000", **spec)
+        made = kubectl_support.pod(name, "trap exit TERM; sleep 1000 & wait", **spec)
         made["metadata"]["labels"] = labels or {}
         made["spec"]["containers"][0].update(env=[{"name": "MARKER", "value": marker}],
                                              ports=list(ports))
