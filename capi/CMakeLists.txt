@@ -8,7 +8,8 @@ target_compile_options(skiff_capi PRIVATE ${SKIFF_WARNINGS})
 target_link_libraries(skiff_capi PUBLIC skiff_cluster)
 
 set(rooms skiff_capi skiff_cluster skiff_worker skiff_node skiff_apiserver skiff_controllers skiff_scheduler
-  skiff_network skiff_runtime skiff_store skiff_client skiff_raft skiff_http skiff_cel skiff_api skiff_pch
+  skiff_network skiff_dns skiff_runtime skiff_store skiff_client
+  skiff_raft skiff_http skiff_cel skiff_api skiff_pch
   skiff_proto skiff_base skiff_head_bytes)
 
 add_library(libskiff SHARED ${CMAKE_CURRENT_SOURCE_DIR}/../src/api/proto/pch.cc)
