@@ -83,11 +83,13 @@ class DaemonRound {
 
   static const corev1::Pod& Typed(const api::ObjectPtr& pod) { return pod->As<corev1::Pod>(); }
   bool rolls() const { return set_.spec().update_strategy().type() == "RollingUpdate"; }
-  // The bound before the unbound, the oldest first.
+  // The bound before the unbound, the oldest first. Timestamps have whole seconds, so pods of two
+  // revisions can tie; the ready one must not be deleted as the surplus one.
   static bool IsBefore(const api::ObjectPtr& a, const api::ObjectPtr& b) {
     const auto rank = [](const api::ObjectPtr& pod) {
       return std::make_tuple(Typed(pod).spec().node_name().empty(),
-                             pod->meta().creation_timestamp().seconds(), pod->meta().name());
+                             pod->meta().creation_timestamp().seconds(),
+                             !api::IsPodReady(Typed(pod)), pod->meta().name());
     };
     return rank(a) < rank(b);
   }
