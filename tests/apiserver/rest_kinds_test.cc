@@ -299,6 +299,22 @@ TEST_CASE("AClusterStartsThoughASystemObjectIsRefused") {
   CHECK_FALSE(api.server->GetNow(services, "default", "kubernetes").ok());
 }
 
+TEST_CASE("KubeDnsTakesAnotherAddressIfAnOlderServiceHasTheUsualOne") {
+  SimServer api;
+  const auto dns = [&api] {
+    return api.server->GetNow(api::ResourceOf<corev1::Service>(), "kube-system", "kube-dns");
+  };
+  REQUIRE(dns().ok());
+  CHECK((*dns())->As<corev1::Service>().spec().cluster_ip() == "10.96.0.10");
+  REQUIRE(api.One(client::Write::Delete(**dns())).ok());
+  auto older = MakeService("older");
+  older->mutable_spec()->set_cluster_ip("10.96.0.10");
+  REQUIRE(api.Create(std::move(older)).ok());
+  REQUIRE(api.Bootstrap().ok());
+  REQUIRE(dns().ok());
+  CHECK((*dns())->As<corev1::Service>().spec().cluster_ip() != "10.96.0.10");
+}
+
 TEST_CASE("AddressesAreDrawnUntilThereAreNone") {
   SimServer api;
   const auto snapshot = api.server->snapshot();

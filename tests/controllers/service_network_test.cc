@@ -51,6 +51,28 @@ TEST_CASE("AnAddressComesAndGoesWithItsService") {
   CHECK(world.Get<IPAddress>("10.96.3.4", "") == nullptr);
 }
 
+TEST_CASE("KubeDnsComesBackAtItsLastAddress") {
+  World world(7, {"system-objects-controller"});
+  world.Settle();
+  const auto dns = [&world] {
+    api::ObjectPtr service = world.Get<corev1::Service>("kube-dns", "kube-system");
+    REQUIRE(service != nullptr);
+    return service;
+  };
+  const auto address = [&dns] { return dns()->As<corev1::Service>().spec().cluster_ip(); };
+  world.Delete(*dns());
+  world.Create(ServiceAt("10.96.0.10"));
+  world.Restart();
+  world.Settle();
+  const std::string other = address();
+  CHECK(other != "10.96.0.10");
+
+  world.Delete(*world.Get<corev1::Service>("web"));
+  world.Delete(*dns());
+  world.Settle();
+  CHECK(address() == other);
+}
+
 TEST_CASE("ANetworkWaitsForThoseWhoHaveAnAddressOfIt") {
   World world;
   world.Settle();

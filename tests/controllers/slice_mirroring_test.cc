@@ -38,6 +38,7 @@ Words MirrorsOf(const World& world) {
       out.push_back(SliceWords(slice->As<EndpointSlice>()));
     }
   }
+  std::sort(out.begin(), out.end());  // The slices have random names.
   return out;
 }
 
