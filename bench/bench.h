@@ -44,6 +44,8 @@ absl::StatusOr<Result> StoreSize(const Options& options);
 absl::StatusOr<Result> StoreGrowth(const Options& options);
 absl::StatusOr<Result> Failover(const Options& options);
 absl::StatusOr<Result> Dns(const Options& options);
+absl::StatusOr<Result> Services(const Options& options);
+absl::StatusOr<Result> Overlay(const Options& options);
 absl::StatusOr<Result> SimHour();
 absl::StatusOr<Result> Restore();
 

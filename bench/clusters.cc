@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "bench/bench.h"
+#include "bench/traffic.h"
 #include "runtime/image/image_store.h"
 #include "skiff/cluster.h"
 
@@ -126,6 +127,7 @@ absl::StatusOr<Result> Boot() {
 }
 
 absl::StatusOr<Result> JobLatency() {
+  SKIFF_RETURN_IF_ERROR(IsolateNetwork());
   const Scratch scratch;
   const std::string archive = scratch.path() + "/image.tar";
   if (Run(absl::StrCat("sh " SKIFF_SOURCE_DIR "/examples/make-image.sh bench:v1 ", archive)) != 0) {
@@ -163,6 +165,7 @@ absl::StatusOr<Result> JobLatency() {
 }
 
 absl::StatusOr<Result> Idle() {
+  SKIFF_RETURN_IF_ERROR(IsolateNetwork());
   const Scratch scratch;
   const std::string log = scratch.path() + "/log";
   const int pid = Spawn({SKIFF_BINARY_DIR "/skiff", "dev", "--data-dir", scratch.path() + "/data",

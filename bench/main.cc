@@ -33,6 +33,8 @@ constexpr Bench kBenches[] = {
     {"store-size", "memory, disk and restart with many keys, beside etcd", &StoreSize},
     {"store-growth", "a write's cost and an object's memory as the store grows", &StoreGrowth},
     {"dns", "cluster DNS queries a second, beside dnsmasq", &Dns},
+    {"services", "connections and endpoint changes with 10,000 Services, beside one", &Services},
+    {"overlay", "TCP between pods on two hosts, beside a VXLAN made by hand", &Overlay},
     {"failover", "the leader of three killed, until the next write is acknowledged", &Failover},
     {"sim-hour", "an hour of 3 members and 100 nodes in virtual time", &Always<&SimHour>},
     {"restore", "a cluster of pods brought back to a saved state", &Always<&Restore>},

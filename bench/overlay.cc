@@ -1,0 +1,186 @@
+// TCP between pods on two hosts: Skiff's overlay beside a VXLAN made by hand with `ip`. The hosts
+// are network namespaces joined by a veth pair. The baseline has flannel's layout, a bridge and a
+// VXLAN device on each host, without any netfilter rule.
+#include <sys/socket.h>
+
+#include <thread>
+
+#include "absl/strings/str_format.h"
+#include "api/node_network.h"
+#include "base/status.h"
+#include "bench/api_in_process.h"
+#include "bench/bench.h"
+#include "bench/traffic.h"
+#include "network/node_network.h"
+
+namespace skiff::bench {
+namespace {
+
+using network::NetworkNamespace;
+
+constexpr uint32_t kServerPod = 0x0a630202;  // 10.99.2.2
+constexpr uint16_t kServerPort = 8080;
+constexpr int kRoundTrips = 50'000;
+constexpr size_t kStreamBytes = size_t{1} << 30;
+
+// Host N (1 or 2) has the address 192.0.2.N and a pod at 10.99.N.2.
+struct TwoHosts {
+  std::vector<NetworkNamespace> hosts;
+  std::vector<NetworkNamespace> pods;
+  std::vector<std::unique_ptr<network::NodeNetwork>> networks;
+
+  ~TwoHosts() {
+    for (const auto& network : networks) network->Stop(/*remove=*/true).IgnoreError();
+  }
+
+  absl::Status Create() {
+    for (auto* list : {&hosts, &hosts, &pods, &pods}) {
+      SKIFF_ASSIGN_OR_RETURN(NetworkNamespace space, NewNamespace());
+      list->push_back(std::move(space));
+    }
+    SKIFF_RETURN_IF_ERROR(
+        RunIn(hosts[0], "ip link add eth0 type veth peer name eth0 netns " + PathOf(hosts[1])));
+    for (const int n : {1, 2}) {
+      SKIFF_RETURN_IF_ERROR(
+          RunIn(hosts[n - 1],
+                absl::StrFormat("ip address add 192.0.2.%d/24 dev eth0; ip link set eth0 up", n)));
+    }
+    return absl::OkStatus();
+  }
+};
+
+absl::Status ConnectByHand(const TwoHosts& two, int n) {
+  const std::string host = absl::StrFormat(
+      "echo 1 > /proc/sys/net/ipv4/ip_forward; ip link add br0 mtu 1450 up type bridge; "
+      "ip address add 10.99.%1$d.1/24 dev br0; "
+      "ip link add pod mtu 1450 up master br0 type veth peer name eth0 mtu 1450 netns %3$s; "
+      "ip link add vx0 up type vxlan id 1 dstport 4789 remote 192.0.2.%2$d dev eth0 udpcsum; "
+      "ip address add 10.99.%1$d.0/32 dev vx0; "
+      "ip route add 10.99.%2$d.0/24 via 10.99.%2$d.0 dev vx0 onlink",
+      n, 3 - n, PathOf(two.pods[n - 1]));
+  SKIFF_RETURN_IF_ERROR(RunIn(two.hosts[n - 1], host));
+  return RunIn(two.pods[n - 1],
+               absl::StrFormat("ip address add 10.99.%1$d.2/24 dev eth0; ip link set eth0 up; "
+                               "ip route add default via 10.99.%1$d.1",
+                               n));
+}
+
+absl::Status ConnectBySkiff(TwoHosts* two, int n, const std::string& dir, client::Client* client,
+                            UvExecutor* loop) {
+  const network::NodeLayout layout{.node_name = absl::StrCat("host-", n),
+                                   .state_dir = absl::StrCat(dir, "/", n),
+                                   .pods = {0x0a630000U + (n << 8), 24},
+                                   .services = {0x0a600000, 16},
+                                   .underlay = 0xc0000200U + n};
+  auto node = std::make_unique<corev1::Node>();
+  metav1::ObjectMeta* meta = node->mutable_metadata();
+  meta->set_name(layout.node_name);
+  (*meta->mutable_labels())[api::kPodNetworkLabel] = api::kPodNetworkLabelValue;
+  (*meta->mutable_annotations())[api::kUnderlayAddressAnnotation] = FormatIpv4(layout.underlay);
+  node->mutable_spec()->set_pod_cidr(layout.pods.ToString());
+  node->mutable_spec()->add_pod_cidrs(layout.pods.ToString());
+  std::vector<client::Write> writes;
+  writes.push_back(client::Write::Create(std::move(node)));
+  client->Commit(std::move(writes), loop, [](const absl::StatusOr<client::WriteResult>&) {});
+  SKIFF_RETURN_IF_ERROR(two->hosts[n - 1].Run([&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(auto network,
+                           network::NodeNetwork::Open(layout, client, loop, Logger()));
+    network->AwaitServices();
+    two->networks.push_back(std::move(network));
+    return absl::OkStatus();
+  }));
+  return two->pods[n - 1].Run(
+      [&] { return two->networks.back()->pods()->Attach("pod", gettid()).status(); });
+}
+
+struct TcpSamples {
+  std::vector<double> gigabits;
+  std::vector<double> round_trips;
+
+  absl::Status Measure(const TwoHosts& two) {
+    SKIFF_ASSIGN_OR_RETURN(const UniqueFd listener, ListenIn(two.pods[1], kServerPort));
+    UniqueFd client;
+    SKIFF_RETURN_IF_ERROR(two.pods[0].Run([&]() -> absl::Status {
+      SKIFF_ASSIGN_OR_RETURN(client, ConnectTo(kServerPod, kServerPort));
+      return absl::OkStatus();
+    }));
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    const UniqueFd server = AcceptWaiting(listener);
+    bool ok = server.valid();
+    // Both ends are on this thread, so the figure has no wake-ups in it, only the packets' path.
+    round_trips.push_back(kRoundTrips * 1000 / Milliseconds([&] {
+                            char byte = 0;
+                            for (int i = 0; ok && i < kRoundTrips; ++i) {
+                              ok = write(client.get(), &byte, 1) == 1 &&
+                                   read(server.get(), &byte, 1) == 1 &&
+                                   write(server.get(), &byte, 1) == 1 &&
+                                   read(client.get(), &byte, 1) == 1;
+                            }
+                          }));
+    gigabits.push_back(kStreamBytes * 8e-6 /
+                       Milliseconds([&] { ok = ok && Stream(client, server); }));
+    return ok ? absl::OkStatus() : absl::UnavailableError("the TCP connection broke");
+  }
+
+  static bool Stream(const UniqueFd& client, const UniqueFd& server) {
+    constexpr size_t kChunk = 256 << 10;
+    size_t received = 0;
+    std::thread receiver([&] {
+      std::string buffer(kChunk, 0);
+      for (ssize_t n = 1; n > 0 && received < kStreamBytes; received += std::max<ssize_t>(n, 0)) {
+        n = read(server.get(), buffer.data(), buffer.size());
+      }
+    });
+    const std::string chunk(kChunk, 'x');
+    for (size_t sent = 0; sent < kStreamBytes; sent += kChunk) {
+      if (send(client.get(), chunk.data(), kChunk, MSG_NOSIGNAL) != kChunk) break;
+    }
+    shutdown(client.get(), SHUT_WR);
+    receiver.join();
+    return received == kStreamBytes;
+  }
+
+  std::map<std::string, double> Figures() const {
+    return {{"gigabits_per_second", Quantile(gigabits, 0.5)},
+            {"round_trips_per_second", Quantile(round_trips, 0.5)}};
+  }
+};
+
+double MedianRatio(std::vector<double> ours, const std::vector<double>& baseline) {
+  for (size_t i = 0; i < ours.size(); ++i) ours[i] /= baseline[i];
+  return Quantile(ours, 0.5);
+}
+
+}  // namespace
+
+absl::StatusOr<Result> Overlay(const Options& options) {
+  SKIFF_RETURN_IF_ERROR(IsolateNetwork());
+  const Scratch scratch;
+  SKIFF_ASSIGN_OR_RETURN(const auto api, ApiInProcess::Open(scratch.path() + "/store"));
+  UvExecutor loop("skiff-network");
+  TwoHosts by_skiff;
+  TwoHosts by_hand;
+  SKIFF_RETURN_IF_ERROR(by_skiff.Create());
+  SKIFF_RETURN_IF_ERROR(by_hand.Create());
+  for (const int n : {1, 2}) {
+    SKIFF_RETURN_IF_ERROR(ConnectBySkiff(&by_skiff, n, scratch.path(), api->server(), &loop));
+    SKIFF_RETURN_IF_ERROR(ConnectByHand(by_hand, n));
+  }
+  std::this_thread::sleep_for(std::chrono::seconds(1));  // Until the nodes have seen each other.
+  TcpSamples ours;
+  TcpSamples baseline;
+  for (int round = 0; round < options.rounds; ++round) {
+    SKIFF_RETURN_IF_ERROR(ours.Measure(by_skiff));
+    SKIFF_RETURN_IF_ERROR(baseline.Measure(by_hand));
+  }
+  Result result;
+  result.figures = ours.Figures();
+  result.peer_name = "VXLAN made with ip";
+  result.peer = baseline.Figures();
+  result.ratios = {{"throughput", MedianRatio(ours.gigabits, baseline.gigabits)},
+                   {"round_trips", MedianRatio(ours.round_trips, baseline.round_trips)}};
+  result.ratio = std::min(result.ratios["throughput"], result.ratios["round_trips"]);
+  return result;
+}
+
+}  // namespace skiff::bench
