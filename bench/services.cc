@@ -88,7 +88,8 @@ class ServiceCluster {
     const std::string marker = absl::StrFormat("skiff-bench-%d-%s-%d", getpid(), name, services_);
     const std::string pod = absl::StrFormat(
         R"({"apiVersion":"v1","kind":"Pod","metadata":{"name":"%s"},"spec":{"containers":[{"name":)"
-        R"("c","image":"bench:v1","command":["sh","-c","trap exit TERM; sleep 999 & wait","%s"]}]}})",
+        R"("c","image":"bench:v1",)"
+        R"("command":["sh","-c","trap exit TERM; sleep 999 & wait","%s"]}]}})",
         name, marker);
     SKIFF_RETURN_IF_ERROR(cluster_->Create(pod).status());
     SKIFF_RETURN_IF_ERROR(
