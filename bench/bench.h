@@ -46,6 +46,7 @@ absl::StatusOr<Result> Failover(const Options& options);
 absl::StatusOr<Result> Dns(const Options& options);
 absl::StatusOr<Result> Services(const Options& options);
 absl::StatusOr<Result> Overlay(const Options& options);
+absl::StatusOr<Result> ImagePull(const Options& options);
 absl::StatusOr<Result> SimHour();
 absl::StatusOr<Result> Restore();
 
