@@ -34,6 +34,7 @@ class OpenAndClose(unittest.TestCase):
                                ({"service_cidr": "x"}, "option service_cidr"),
                                ({"service_node_port_range": "x"}, "option service_node_port_range"),
                                ({"cluster_domain": "_"}, "option cluster_domain"),
+                               ({"registries": __file__}, "registries file"),
                                ({"listen": "nowhere"}, "nowhere")):
             with self.assertRaisesRegex(skiff.InvalidError, words):
                 skiff.Cluster(**{"runtime": "fake", **options})
