@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "base/https_client.h"
 #include "base/uv_executor.h"
+#include "http/https_client.h"
 
 namespace skiff::cluster {
 

@@ -25,6 +25,7 @@ class Deadline {
       : clock_(clock), end_(clock->Monotonic() + time) {}
   // Waits for poll(2)'s `events`. Whether they happened in time.
   bool Await(int fd, short events) const;
+  absl::Duration Remaining() const { return end_ - clock_->Monotonic(); }
 
  private:
   const Clock* const clock_;

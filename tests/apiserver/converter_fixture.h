@@ -12,8 +12,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "api/json_value.h"
-#include "base/https_client.h"
 #include "base/mutex.h"
+#include "http/https_client.h"
 #include "tests/widgets.h"
 
 namespace skiff::apiserver {

@@ -11,7 +11,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "api/json_value.h"
-#include "base/https_client.h"
+#include "http/https_client.h"
 #include "k8s.io/api/admissionregistration/v1/generated.pb.h"
 #include "tests/api/from_json.h"
 

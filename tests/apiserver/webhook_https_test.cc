@@ -3,7 +3,7 @@
 #include <set>
 
 #include "base/certificate.h"
-#include "base/https_client.h"
+#include "http/https_client.h"
 #include "tests/apiserver/http_fixture.h"
 
 namespace skiff::apiserver::http {

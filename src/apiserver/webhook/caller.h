@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "apiserver/webhook/service_address.h"
-#include "base/https_client.h"
+#include "http/https_client.h"
 
 namespace skiff::apiserver {
 

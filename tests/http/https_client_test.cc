@@ -1,4 +1,4 @@
-#include "base/https_client.h"
+#include "http/https_client.h"
 
 #include <dlfcn.h>
 #include <netdb.h>

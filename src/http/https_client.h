@@ -8,12 +8,10 @@
 // Threads: any.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -22,6 +20,9 @@
 #include "base/uv_executor.h"
 
 namespace skiff {
+namespace http {
+class AsyncClient;
+}
 
 struct HttpsRequest {
   std::string url;                   // "https://HOST[:PORT]/PATH"
@@ -77,22 +78,7 @@ class HttpsClient final : public HttpsPort {
   void Stop() override;
 
  private:
-  struct Call;
-
-  void Run();
-  void Begin(std::unique_ptr<Call> call);
-  // Answers those that are over.
-  void Collect();
-  void EndAll();
-
-  void* multi_ = nullptr;                        // CURLM; made once, before the thread.
-  std::map<void*, std::unique_ptr<Call>> open_;  // By their CURL; on the thread.
-
-  Mutex mutex_;
-  std::vector<std::unique_ptr<Call>> waiting_ ABSL_GUARDED_BY(mutex_);
-  std::unique_ptr<ThreadPool> thread_ ABSL_GUARDED_BY(mutex_);
-  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;  // Those that are open, but not yet told.
-  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  const std::unique_ptr<http::AsyncClient> client_;
 };
 
 }  // namespace skiff
