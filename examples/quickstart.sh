@@ -1,7 +1,8 @@
 #!/bin/sh
 # The main job: sets up and builds Skiff on Debian 12, starts a cluster, runs a Deployment and a Job
-# in real containers, breaks and heals them, and removes everything. Prints what happened and how
-# long each step took. Needs root (namespaces, cgroups, links). Safe to repeat.
+# in real containers, breaks and heals them, runs two tiers with Services and a claim, and removes
+# everything. Prints what happened and how long each step took. Needs root (namespaces, cgroups,
+# links). Safe to repeat.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -73,6 +74,9 @@ three_answer() { [ "$(answers | grep -c "^$1 from")" = 3 ] && [ "$(addresses | w
 restarted() { "$kubectl" get pods -l app=web --no-headers | awk '{ n += $4 } END { exit n < 1 }'; }
 server_pids() { pgrep -xf 'httpd -f -p 8080 -h /www' | sort -n; }
 three_servers() { [ "$(server_pids | wc -l)" = 3 ]; }
+front_page() { curl -sf --noproxy '*' --max-time 3 "http://127.0.0.1:$node_port/"; }
+has_notes() { [ "$(front_page | grep -c '^a note from backend-')" = "$1" ]; }
+no_volume_left() { [ -z "$(ls "$work/data/nodes/node-0/local-path")" ]; }
 nothing_left() { [ "$("$kubectl" get pods --no-headers 2> /dev/null | wc -l)" = 0 ]; }
 
 step "Making an image from this machine's busybox, and loading it"
@@ -108,6 +112,19 @@ eventually three_answer v2
 answers
 eventually three_servers
 
+step "A front end behind a NodePort finds its back end by name, through a Service"
+"$kubectl" apply -f examples/notes.yaml
+node_port=$("$kubectl" get service frontend -o json | sed -n 's/.*"nodePort": *\([0-9]*\).*/\1/p')
+eventually has_notes 1
+"$kubectl" get services
+front_page
+
+step "The back end's pod is deleted; its successor finds the first note on the claim"
+"$kubectl" delete pod "$("$kubectl" get pods -l app=backend --no-headers | cut -d' ' -f1)"
+eventually has_notes 2
+"$kubectl" get pvc
+front_page
+
 step "The manager is killed with SIGKILL: the pods do not notice"
 before=$(server_pids)
 kill -9 "$pid"
@@ -124,8 +141,9 @@ echo "the same processes:" $before
 ps -o pid,etimes,args -p "$(echo $before | tr ' ' ,)"
 
 step "Everything is removed"
-"$kubectl" delete -f examples/web.yaml -f examples/job.yaml
+"$kubectl" delete -f examples/web.yaml -f examples/job.yaml -f examples/notes.yaml
 eventually nothing_left
+eventually no_volume_left
 kill -TERM "$pid"
 wait "$pid"
 pid=""
