@@ -40,3 +40,6 @@ if(NOT SKIFF_SANITIZE)
   set_tests_properties(examples/jobs PROPERTIES TIMEOUT 180 SKIP_RETURN_CODE 77
     ENVIRONMENT SKIFF_LIBRARY=$<TARGET_FILE:libskiff>)
 endif()
+# Real nginx, Python and PostgreSQL, pulled from a registry. Needs root.
+skiff_script_tests(examples SKIP_RETURN_CODE 77)
+set_tests_properties(examples/experiments_test PROPERTIES TIMEOUT 400)
