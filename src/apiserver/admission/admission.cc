@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/errors.h"
+#include "apiserver/admission/node_restriction.h"
 #include "base/status.h"
 
 namespace skiff::apiserver {
@@ -40,6 +41,7 @@ AdmissionPlugins DefaultAdmission(AdmissionPlugins own) {
       {"NamespaceLifecycle", nullptr, KeepSystemNamespaces},
       {"LimitRanger", AdmitLimits, CheckLimits},
       {"ServiceAccount", AdmitServiceAccount, nullptr},
+      NodeRestriction(),
       {"PodSecurity", nullptr, CheckPodSecurity},
       {"RuntimeClass", AdmitRuntimeClass, CheckOverhead},
       {"Priority", AdmitPriority, CheckDefaultPriority},

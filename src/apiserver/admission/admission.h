@@ -110,6 +110,7 @@ using AdmissionPlugins = std::vector<AdmissionPlugin>;
 // StorageObjectInUseProtection, DefaultIngressClass, CertificateApproval, CertificateSigning,
 // CertificateSubjectRestriction, then `own`, then MutatingAdmissionWebhook,
 // ValidatingAdmissionPolicy and ValidatingAdmissionWebhook: as Kubernetes' plugins of these names.
+// NodeRestriction follows ServiceAccount.
 // Among them RoleGrants, which is no plugin there, but always checked.
 AdmissionPlugins DefaultAdmission(AdmissionPlugins own = {});
 

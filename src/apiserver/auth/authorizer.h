@@ -21,6 +21,7 @@ struct Attributes {
   absl::string_view name_space;
   absl::string_view name;
   absl::string_view path;
+  absl::string_view field_selector;  // Of a list or a watch.
 };
 
 // The name that a list or a watch is limited to by its field selector, which counts as theirs where

@@ -32,6 +32,7 @@ void Decide(const Authorizer& authorizer, const User& user, const Spec& spec,
     asked.subresource = about.subresource();
     asked.name_space = about.namespace_();
     asked.name = about.name();
+    asked.field_selector = about.field_selector().raw_selector();
   } else {
     asked.verb = spec.non_resource_attributes().verb();
     asked.path = spec.non_resource_attributes().path();

@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "api/json_value.h"
 #include "api/types.h"
+#include "apiserver/auth/node_authorizer.h"
 #include "k8s.io/api/rbac/v1/generated.pb.h"
 
 namespace skiff::apiserver {
@@ -142,6 +143,8 @@ Decision RoleAuthorizer::Authorize(const Attributes& asked) const {
   Decision decision = first_->Authorize(asked);
   if (decision.kind != Decision::Kind::kNoOpinion) return decision;
   const auto state = state_();
+  decision = AuthorizeNode(*state, asked);
+  if (decision.kind != Decision::Kind::kNoOpinion) return decision;
   GrantedRules rules(*state, *asked.user);
   rules.ForEach(asked.resource.empty() ? "" : asked.name_space, [&](const rbacv1::PolicyRule& rule,
                                                                     const Grant& grant) {

@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "api/errors.h"
 #include "api/validation/addresses.h"
+#include "apiserver/auth/node_authorizer.h"
 #include "base/status.h"
 #include "http/parser.h"
 #include "http/websocket.h"
@@ -141,6 +142,13 @@ absl::StatusOr<UserPtr> Impersonated(const Authorizer& authorizer, const UserPtr
 
 }  // namespace
 
+bool AsksForPodAddresses(const Request& request) {
+  if (request.Query("view") != kPodAddressesView) return false;
+  const RequestInfo info = InfoOf(request);
+  return info.group.empty() && info.resource == "pods" && info.subresource.empty() &&
+         (info.verb == "list" || info.verb == "watch");
+}
+
 Attributes AttributesOf(const User& user, const RequestInfo& info, absl::string_view path) {
   Attributes out;
   out.user = &user;
@@ -167,6 +175,8 @@ absl::StatusOr<UserPtr> Access::Admit(const Exchange& exchange, const RequestInf
     selected = SelectedName(request.Query("fieldSelector"));
     asked.name = selected;
   }
+  asked.field_selector = request.Query("fieldSelector");
+  if (AsksForPodAddresses(request)) asked.subresource = kPodAddressesView;
   SKIFF_RETURN_IF_ERROR(Permit(asked));
   return acting;
 }

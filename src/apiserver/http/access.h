@@ -25,6 +25,10 @@ struct Access {
   absl::Status Permit(const Attributes& asked) const;
 };
 
+// Whether the request lists or watches pods with "?view=addresses". It is authorized as the
+// subresource pods/addresses, so every pod of the answer must pass through PodAddressesOf.
+bool AsksForPodAddresses(const Request& request);
+
 // As Authorizer is asked for it.
 Attributes AttributesOf(const User& user, const RequestInfo& info, absl::string_view path);
 

@@ -11,6 +11,7 @@
 #include "api/codec.h"
 #include "api/errors.h"
 #include "apiserver/aggregation/front_proxy.h"
+#include "apiserver/auth/node_authorizer.h"
 #include "apiserver/http/answer.h"
 #include "apiserver/http/health.h"
 #include "apiserver/http/options.h"
@@ -557,8 +558,11 @@ void ApiHandler::SendList(const ExchangePtr& exchange, const Target& target,
                           const client::ListOptions& options, bool exact) {
   const auto format = NegotiateObjects(exchange->request().Header("accept"), target.custom);
   if (!format.ok()) return SendError(*exchange, format.status());
-  const auto result = server_->ListNow(*target.resource, options, exact, target.hooked.get());
+  auto result = server_->ListNow(*target.resource, options, exact, target.hooked.get());
   if (!result.ok()) return SendErrorOrAsk(exchange, target, result.status());
+  if (AsksForPodAddresses(exchange->request())) {
+    for (api::ObjectPtr& pod : result->items) pod = PodAddressesOf(*pod);
+  }
   SendList(*exchange, *target.resource, *format, *result);
 }
 

@@ -7,6 +7,7 @@
 #include "api/errors.h"
 #include "api/json_value.h"
 #include "api/time.h"
+#include "apiserver/auth/node_authorizer.h"
 #include "apiserver/http/answer.h"
 #include "apiserver/http/api_handler.h"
 #include "apiserver/http/fan_out.h"
@@ -59,6 +60,7 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
         format_(std::move(format)),
         include_(ReadIncludeObject(exchange_->request())),
         in_messages_(WebSocket::IsAsked(exchange_->request())),
+        addresses_only_(AsksForPodAddresses(exchange_->request())),
         loop_(loop),
         fan_out_(std::move(fan_out)) {}
 
@@ -97,6 +99,7 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
     for (const client::WatchEvent& event : events) {
       if (event.type != client::EventType::kBookmark) {
         waiting_.push_back(event);
+        if (addresses_only_) waiting_.back().object = PodAddressesOf(*event.object);
       } else if (query_.initial_bookmark) {
         waiting_.push_back(Bookmark(event.revision, /*initial=*/true));
       }
@@ -252,6 +255,7 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
   const Format format_;
   const IncludeObject include_;
   const bool in_messages_;  // Of a WebSocket, one for each event.
+  const bool addresses_only_;
   Executor* const loop_;
   const std::shared_ptr<FanOut> fan_out_;
   std::unique_ptr<ServedWatch> watch_;

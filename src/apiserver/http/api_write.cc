@@ -7,6 +7,7 @@
 #include "api/codec.h"
 #include "api/errors.h"
 #include "api/json_value.h"
+#include "api/time.h"
 #include "api/yaml_duplicates.h"
 #include "apiserver/auth/reviews.h"
 #include "apiserver/http/answer.h"

@@ -1,4 +1,5 @@
 // What the server does to jobs besides storing them.
+#include "api/same.h"
 #include "apiserver/rest/strategy.h"
 
 namespace skiff::apiserver {

@@ -1,0 +1,155 @@
+#include "apiserver/admission/node_restriction.h"
+
+#include "absl/strings/str_cat.h"
+#include "api/errors.h"
+#include "apiserver/auth/node_identity.h"
+#include "google/protobuf/util/message_differencer.h"
+#include "k8s.io/api/authentication/v1/generated.pb.h"
+
+namespace skiff::apiserver {
+namespace {
+
+template <typename List>
+bool AreEqualLists(const List& a, const List& b) {
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](const auto& x, const auto& y) {
+    return google::protobuf::util::MessageDifferencer::Equivalent(x, y);
+  });
+}
+
+// Returns a label that differs between the two and for which `allowed` is false, or "".
+std::string ForbiddenLabelChange(const metav1::ObjectMeta& old, const metav1::ObjectMeta& now,
+                                 bool (*allowed)(absl::string_view key)) {
+  for (const auto& [one, other] : {std::pair(&old, &now), std::pair(&now, &old)}) {
+    for (const auto& [key, value] : one->labels()) {
+      const auto found = other->labels().find(key);
+      const bool same = found != other->labels().end() && found->second == value;
+      if (!same && !allowed(key)) return key;
+    }
+  }
+  return "";
+}
+
+// Each method returns why the node may not do the write, or "".
+class NodeWriteCheck {
+ public:
+  NodeWriteCheck(const AdmissionRequest& request, const NodeIdentity& node)
+      : request_(request), node_(node) {}
+
+  std::string Of(const google::protobuf::Message* object) const {
+    const api::ResourceInfo* resource = request_.resource;
+    if (request_.operation == AdmissionRequest::Operation::kConnect) return "";
+    if (resource == &api::ResourceOf<corev1::Node>()) {
+      return OfNode(static_cast<const corev1::Node*>(object));
+    }
+    if (resource == &api::ResourceOf<corev1::Pod>()) return OfPod(object);
+    if (resource == &api::ResourceOf<coordinationv1::Lease>()) {
+      const bool own = request_.name_space == "kube-node-lease" && request_.name == node_.name;
+      return own ? "" : "can only access the lease with its own name in kube-node-lease";
+    }
+    if (resource == &api::ResourceOf<corev1::ServiceAccount>() && request_.subresource == "token") {
+      return OfToken(static_cast<const authenticationv1::TokenRequest&>(*object));
+    }
+    return "";
+  }
+
+ private:
+  std::string OfNode(const corev1::Node* now) const {
+    if (request_.name != node_.name) {
+      return absl::StrCat("is not allowed to modify node \"", request_.name, "\"");
+    }
+    if (now == nullptr) return "";
+    const auto& old = request_.old == nullptr ? corev1::Node::default_instance()
+                                              : static_cast<const corev1::Node&>(*request_.old);
+    const std::string label =
+        ForbiddenLabelChange(old.metadata(), now->metadata(), NodeMaySetLabel);
+    if (!label.empty()) return absl::StrCat("is not allowed to set the label \"", label, "\"");
+    // A status update cannot change the spec, whatever the node sends.
+    if (request_.subresource.empty()) {
+      // Other nodes route a pod CIDR to the node that has it.
+      if (old.spec().pod_cidr() != now->spec().pod_cidr() ||
+          old.spec().pod_cidrs_size() != now->spec().pod_cidrs_size()) {
+        return "is not allowed to choose its pod CIDR";
+      }
+      if (request_.old != nullptr && !AreEqualLists(old.spec().taints(), now->spec().taints())) {
+        return "is not allowed to modify taints";
+      }
+    }
+    if (!AreEqualLists(old.metadata().owner_references(), now->metadata().owner_references())) {
+      return "is not allowed to modify ownerReferences";
+    }
+    const std::string address = InternalIpOf(*now);
+    return address.empty() || address == InternalIpOf(old) ? "" : OfNewAddress(address);
+  }
+
+  std::string OfNewAddress(const std::string& address) const {
+    std::string why;
+    request_.list(api::ResourceOf<corev1::Node>(), "", [&](const api::ObjectPtr& other) {
+      if (other->meta().name() == node_.name) return;
+      if (InternalIpOf(other->As<corev1::Node>()) != address) return;
+      why = absl::StrCat("is not allowed to take the address ", address, " of node \"",
+                         other->meta().name(), "\"");
+    });
+    return why;
+  }
+
+  bool RunsPod(const api::ObjectPtr& pod) const {
+    return pod != nullptr && pod->As<corev1::Pod>().spec().node_name() == node_.name;
+  }
+
+  std::string OfPod(const google::protobuf::Message* object) const {
+    const bool removes = object == nullptr || request_.subresource == "eviction";
+    if (!removes && request_.subresource != "status") {
+      return "can only update the status of pods, delete them or evict them";
+    }
+    const api::ObjectPtr pod =
+        request_.find(*request_.resource, request_.name_space, request_.name);
+    if (!RunsPod(pod)) return "can only modify pods with spec.nodeName set to itself";
+    if (removes) return "";
+    const std::string label = ForbiddenLabelChange(pod->meta(), *api::MetaOf(*object),
+                                                   [](absl::string_view) { return false; });
+    return label.empty() ? "" : "cannot update labels through pod status";
+  }
+
+  std::string OfToken(const authenticationv1::TokenRequest& token) const {
+    const auto& bound = token.spec().bound_object_ref();
+    if (bound.kind() != "Pod" || bound.api_version() != "v1" || bound.u_id().empty()) {
+      return "can only request tokens that are bound to a pod by its UID";
+    }
+    const api::ObjectPtr pod =
+        request_.find(api::ResourceOf<corev1::Pod>(), request_.name_space, bound.name());
+    return RunsPod(pod) ? "" : "can only request tokens for its own pods";
+  }
+
+  const AdmissionRequest& request_;
+  const NodeIdentity& node_;
+};
+
+absl::Status CheckNodeWrite(const AdmissionRequest& request,
+                            const google::protobuf::Message* object) {
+  const std::optional<NodeIdentity> node = NodeIdentityOf(request.user);
+  if (!node) return absl::OkStatus();
+  const std::string why = NodeWriteCheck(request, *node).Of(object);
+  if (why.empty()) return absl::OkStatus();
+  return api::Forbidden(*request.resource, request.name,
+                        absl::StrCat("node \"", node->name, "\" ", why));
+}
+
+// A Node that a worker writes names the worker's key, also when it registers again after a delete.
+absl::Status StampNodeKey(const AdmissionRequest& request, google::protobuf::Message* object) {
+  if (object == nullptr || object->GetDescriptor() != corev1::Node::descriptor()) {
+    return absl::OkStatus();
+  }
+  const std::optional<NodeIdentity> node = NodeIdentityOf(request.user);
+  if (node && !node->key_id.empty()) {
+    (*api::MutableMetaOf(object)->mutable_annotations())[kNodeKeyAnnotation] = node->key_id;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+AdmissionPlugin NodeRestriction() {
+  return {"NodeRestriction", StampNodeKey, CheckNodeWrite, /*all_paths=*/true};
+}
+
+}  // namespace skiff::apiserver

@@ -1,0 +1,225 @@
+#include "apiserver/auth/node_authorizer.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/functional/function_ref.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "api/containers.h"
+#include "api/selector.h"
+#include "apiserver/auth/node_identity.h"
+
+namespace skiff::apiserver {
+namespace {
+
+// What every node may do, whichever object is named.
+struct NodeRule {
+  absl::string_view group;
+  absl::string_view resource;  // With its subresource.
+  absl::string_view verbs;
+};
+constexpr NodeRule kNodeRules[] = {
+    {"", "nodes", "get list watch create update patch"},
+    {"", "nodes/status", "update patch"},
+    {"", "pods", "delete"},
+    {"", "pods/status", "update patch"},
+    {"", "pods/eviction", "create"},
+    {"", "pods/addresses", "list watch"},
+    {"", "services", "get list watch"},
+    {"", "endpoints", "get"},
+    {"", "namespaces", "get list watch"},
+    {"", "events", "create update patch"},
+    {"events.k8s.io", "events", "create update patch"},
+    {"discovery.k8s.io", "endpointslices", "get list watch"},
+    {"networking.k8s.io", "servicecidrs", "get list watch"},
+    {"networking.k8s.io", "networkpolicies", "get list watch"},
+    {"node.k8s.io", "runtimeclasses", "get list watch"},
+    {"storage.k8s.io", "csidrivers", "get list watch"},
+};
+
+bool IsVerbAmong(absl::string_view verb, absl::string_view verbs) {
+  const std::vector<absl::string_view> list = absl::StrSplit(verbs, ' ');
+  return absl::c_linear_search(list, verb);
+}
+
+bool AnyContainer(const corev1::PodSpec& spec,
+                  absl::FunctionRef<bool(const corev1::Container&)> matches) {
+  return absl::c_any_of(spec.containers(), matches) ||
+         absl::c_any_of(spec.init_containers(), matches) ||
+         absl::c_any_of(spec.ephemeral_containers(),
+                        [&](const auto& added) { return matches(api::AsContainer(added)); });
+}
+
+bool PodUsesSecret(const corev1::Pod& pod, absl::string_view name) {
+  const auto named = [&](const auto& reference) {
+    return reference.local_object_reference().name() == name;
+  };
+  const auto in_container = [&](const corev1::Container& container) {
+    return absl::c_any_of(container.env_from(),
+                          [&](const auto& from) { return named(from.secret_ref()); }) ||
+           absl::c_any_of(container.env(), [&](const auto& variable) {
+             return named(variable.value_from().secret_key_ref());
+           });
+  };
+  const auto in_volume = [&](const corev1::Volume& volume) {
+    const corev1::VolumeSource& source = volume.volume_source();
+    return source.secret().secret_name() == name ||
+           absl::c_any_of(source.projected().sources(),
+                          [&](const auto& one) { return named(one.secret()); });
+  };
+  return AnyContainer(pod.spec(), in_container) ||
+         absl::c_any_of(pod.spec().volumes(), in_volume) ||
+         absl::c_any_of(pod.spec().image_pull_secrets(),
+                        [&](const auto& secret) { return secret.name() == name; });
+}
+
+bool PodUsesConfigMap(const corev1::Pod& pod, absl::string_view name) {
+  const auto named = [&](const auto& reference) {
+    return reference.local_object_reference().name() == name;
+  };
+  const auto in_container = [&](const corev1::Container& container) {
+    return absl::c_any_of(container.env_from(),
+                          [&](const auto& from) { return named(from.config_map_ref()); }) ||
+           absl::c_any_of(container.env(), [&](const auto& variable) {
+             return named(variable.value_from().config_map_key_ref());
+           });
+  };
+  const auto in_volume = [&](const corev1::Volume& volume) {
+    const corev1::VolumeSource& source = volume.volume_source();
+    return named(source.config_map()) ||
+           absl::c_any_of(source.projected().sources(),
+                          [&](const auto& one) { return named(one.config_map()); });
+  };
+  return AnyContainer(pod.spec(), in_container) || absl::c_any_of(pod.spec().volumes(), in_volume);
+}
+
+bool PodUsesClaim(const corev1::Pod& pod, absl::string_view name) {
+  return absl::c_any_of(pod.spec().volumes(), [&](const corev1::Volume& volume) {
+    const corev1::VolumeSource& source = volume.volume_source();
+    return source.persistent_volume_claim().claim_name() == name ||
+           (source.has_ephemeral() &&
+            absl::StrCat(pod.metadata().name(), "-", volume.name()) == name);
+  });
+}
+
+bool PodUsesAccount(const corev1::Pod& pod, absl::string_view name) {
+  return pod.spec().service_account_name() == name;
+}
+
+// Answers whether a node is related to an object through one of its pods.
+class NodeRelations {
+ public:
+  NodeRelations(const store::Snapshot& state, const std::string& node)
+      : state_(state), node_(node) {}
+
+  bool Allows(const Attributes& asked, const std::string& resource) const {
+    if (asked.group == "coordination.k8s.io" && resource == "leases") {
+      return asked.name_space == "kube-node-lease" &&
+             (asked.verb == "create" ||
+              (asked.name == node_ && IsVerbAmong(asked.verb, "get update patch delete")));
+    }
+    if (!asked.group.empty()) return false;
+    if (resource == "serviceaccounts/token") {
+      return asked.verb == "create" && Uses(PodUsesAccount, asked.name_space, asked.name);
+    }
+    if (!IsVerbAmong(asked.verb, "get list watch")) return false;
+    if (resource == "pods") return ReadsOwnPods(asked);
+    if (resource == "secrets") return Uses(PodUsesSecret, asked.name_space, asked.name);
+    if (resource == "configmaps") return Uses(PodUsesConfigMap, asked.name_space, asked.name);
+    if (resource == "serviceaccounts") return Uses(PodUsesAccount, asked.name_space, asked.name);
+    if (resource == "persistentvolumeclaims") {
+      return Uses(PodUsesClaim, asked.name_space, asked.name);
+    }
+    return resource == "persistentvolumes" && UsesVolume(asked.name);
+  }
+
+ private:
+  bool Uses(bool (*uses)(const corev1::Pod&, absl::string_view), absl::string_view name_space,
+            absl::string_view name) const {
+    if (name_space.empty() || name.empty()) return false;
+    bool found = false;
+    state_.Scan(store::Prefix(api::ResourceOf<corev1::Pod>(), name_space), "",
+                [&](absl::string_view, const api::ObjectPtr& object) {
+                  const auto& pod = object->As<corev1::Pod>();
+                  found = pod.spec().node_name() == node_ && uses(pod, name);
+                  return !found;
+                });
+    return found;
+  }
+
+  bool UsesVolume(absl::string_view name) const {
+    const api::ObjectPtr volume =
+        state_.Get(store::Key(api::ResourceOf<corev1::PersistentVolume>(), "", name));
+    if (volume == nullptr) return false;
+    const auto& claim = volume->As<corev1::PersistentVolume>().spec().claim_ref();
+    return Uses(PodUsesClaim, claim.namespace_(), claim.name());
+  }
+
+  bool ReadsOwnPods(const Attributes& asked) const {
+    if (asked.verb == "get") {
+      const api::ObjectPtr pod =
+          state_.Get(store::Key(api::ResourceOf<corev1::Pod>(), asked.name_space, asked.name));
+      return pod != nullptr && pod->As<corev1::Pod>().spec().node_name() == node_;
+    }
+    const auto selector =
+        api::FieldSelector::Parse(api::ResourceOf<corev1::Pod>(), asked.field_selector);
+    return selector.ok() && selector->Exact("spec.nodeName") == absl::string_view(node_);
+  }
+
+  const store::Snapshot& state_;
+  const std::string& node_;
+};
+
+}  // namespace
+
+Decision AuthorizeNode(const store::Snapshot& state, const Attributes& asked) {
+  const std::optional<NodeIdentity> node = NodeIdentityOf(*asked.user);
+  if (!node) return {};
+  if (IsSuperseded(*node, state.Get(store::Key(api::ResourceOf<corev1::Node>(), "", node->name)))) {
+    return {Decision::Kind::kDeny,
+            absl::StrCat("another machine has joined as node '", node->name, "'")};
+  }
+  if (asked.resource.empty()) return {};
+  std::string resource(asked.resource);
+  if (!asked.subresource.empty()) absl::StrAppend(&resource, "/", asked.subresource);
+  const bool by_rule = absl::c_any_of(kNodeRules, [&](const NodeRule& rule) {
+    return rule.group == asked.group && rule.resource == resource &&
+           IsVerbAmong(asked.verb, rule.verbs);
+  });
+  if (by_rule || NodeRelations(state, node->name).Allows(asked, resource)) {
+    return {Decision::Kind::kAllow, ""};
+  }
+  return {Decision::Kind::kNoOpinion,
+          absl::StrCat("no relationship found between node '", node->name, "' and this object")};
+}
+
+api::ObjectPtr PodAddressesOf(const api::Object& pod) {
+  const auto& whole = pod.As<corev1::Pod>();
+  auto out = std::make_unique<corev1::Pod>();
+  metav1::ObjectMeta* meta = out->mutable_metadata();
+  meta->set_name(pod.meta().name());
+  meta->set_namespace_(pod.meta().namespace_());
+  meta->set_uid(pod.meta().uid());
+  meta->set_resource_version(pod.meta().resource_version());
+  *meta->mutable_labels() = pod.meta().labels();
+  if (pod.meta().has_deletion_timestamp()) {
+    *meta->mutable_deletion_timestamp() = pod.meta().deletion_timestamp();
+  }
+  out->mutable_spec()->set_node_name(whole.spec().node_name());
+  out->mutable_spec()->set_host_network(whole.spec().host_network());
+  const auto copy_ports = [](const auto& from, auto* to) {
+    for (const corev1::Container& container : from) {
+      corev1::Container* copy = to->Add();
+      copy->set_name(container.name());
+      *copy->mutable_ports() = container.ports();
+      if (container.has_restart_policy()) copy->set_restart_policy(container.restart_policy());
+    }
+  };
+  copy_ports(whole.spec().containers(), out->mutable_spec()->mutable_containers());
+  copy_ports(whole.spec().init_containers(), out->mutable_spec()->mutable_init_containers());
+  out->mutable_status()->set_phase(whole.status().phase());
+  out->mutable_status()->set_pod_ip(whole.status().pod_ip());
+  *out->mutable_status()->mutable_pod_ips() = whole.status().pod_ips();
+  return api::Object::Make(std::move(out));
+}
+
+}  // namespace skiff::apiserver
