@@ -1,1 +1,1 @@
-skiff_room(client DIRS remote DEPS skiff_api)
+skiff_room(client DIRS remote DEPS skiff_api skiff_http)

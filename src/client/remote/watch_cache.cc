@@ -1,0 +1,93 @@
+#include "client/remote/watch_cache.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <sstream>
+
+#include "absl/strings/str_cat.h"
+#include "api/codec.h"
+#include "base/status.h"
+#include "base/unique_fd.h"
+#include "client/informer.h"
+#include "client/remote/wire_format.h"
+
+namespace skiff::client {
+namespace {
+
+// Objects' files are named by UID, because a namespace and a name together can be too long.
+constexpr char kCompleteMarker[] = ".complete";
+constexpr char kScratchFile[] = ".new";
+
+absl::Status WriteCacheFile(const std::string& dir, const std::string& name,
+                            absl::string_view bytes) {
+  const std::string scratch = absl::StrCat(dir, "/", kScratchFile);
+  const UniqueFd fd(open(scratch.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  errno = fd.valid() ? ENOSPC : errno;  // A short write sets none.
+  if (!fd.valid() ||
+      write(fd.get(), bytes.data(), bytes.size()) != static_cast<ssize_t>(bytes.size()) ||
+      rename(scratch.c_str(), absl::StrCat(dir, "/", name).c_str()) != 0) {
+    return ErrnoStatus(errno, scratch);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::optional<WatchCache::Objects> WatchCache::Load() const {
+  std::error_code error;
+  if (!std::filesystem::exists(absl::StrCat(dir_, "/", kCompleteMarker), error))
+    return std::nullopt;
+  Objects out;
+  for (const auto& entry : std::filesystem::directory_iterator(dir_, error)) {
+    if (entry.path().filename().string().front() == '.') continue;
+    std::stringstream bytes;
+    bytes << std::ifstream(entry.path(), std::ios::binary).rdbuf();
+    const auto object = DecodeObject(*resource_.prototype, bytes.str());
+    if (!object.ok()) return std::nullopt;
+    api::ObjectPtr& slot = out[Informer::KeyOf(**object)];
+    if (slot == nullptr || slot->revision() < (*object)->revision()) slot = *object;
+  }
+  if (error) return std::nullopt;
+  return out;
+}
+
+absl::Status WatchCache::Store(const api::Object& object) {
+  // Object::Protobuf would keep the encoding in memory for as long as the object lives.
+  return WriteCacheFile(
+      dir_, object.meta().uid(),
+      api::EncodeProtobuf(object.message(), resource_.api_version(), resource_.kind));
+}
+
+absl::Status WatchCache::InvalidateOnError(absl::Status status) {
+  if (!status.ok()) unlink(absl::StrCat(dir_, "/", kCompleteMarker).c_str());
+  return status;
+}
+
+absl::Status WatchCache::Replace(const Objects& objects) {
+  std::error_code error;
+  std::filesystem::create_directories(dir_, error);
+  std::set<std::string> kept = {kCompleteMarker};
+  for (const auto& [key, object] : objects) {
+    SKIFF_RETURN_IF_ERROR(InvalidateOnError(Store(*object)));
+    kept.insert(object->meta().uid());
+  }
+  for (const auto& entry : std::filesystem::directory_iterator(dir_, error)) {
+    if (!kept.contains(entry.path().filename().string())) unlink(entry.path().c_str());
+  }
+  return WriteCacheFile(dir_, kCompleteMarker, "");
+}
+
+absl::Status WatchCache::Apply(const WatchEvent& event) {
+  if (event.type == EventType::kBookmark) return absl::OkStatus();
+  if (event.type != EventType::kDeleted) return InvalidateOnError(Store(*event.object));
+  const std::string path = absl::StrCat(dir_, "/", event.object->meta().uid());
+  if (unlink(path.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
+  return InvalidateOnError(ErrnoStatus(errno, path));
+}
+
+}  // namespace skiff::client
