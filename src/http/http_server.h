@@ -40,6 +40,9 @@ class HttpServer {
 
   // Serves a connection that somebody else accepted. Any thread; does not block.
   void Take(UniqueFd connection);
+  // Replaces the certificates for later connections. On the loop. The old context must not offer
+  // ALPN protocols, because handshakes under way would still refer to them.
+  void SetTls(TlsContext tls) { tls_ = std::move(tls); }
   // How many it serves. Any thread.
   size_t connections() const { return count_.load(std::memory_order_relaxed); }
 
@@ -54,7 +57,7 @@ class HttpServer {
   UvExecutor* const executor_;
   const ConnectionLimits limits_;
   const Handler handler_;
-  const std::optional<TlsContext> tls_;
+  std::optional<TlsContext> tls_;
   Guests guests_;
   Listener listener_;
   bool closed_ = false;

@@ -13,6 +13,7 @@ BELOW = {
     "runtime": "http base",
     "store": "raft api base",
     "client": "api http base",
+    "streaming": "client api http base",
     "apiserver": "store client cel api http base",
     "controllers": "client api base",
     "scheduler": "client api base",
@@ -20,7 +21,7 @@ BELOW = {
     "node": "network runtime client api http base",
     "worker": "node network runtime client api http base",
     "cluster": "worker node network scheduler controllers apiserver store client runtime raft api "
-               "http base",
+               "streaming http base",
     "cli": "cluster client api http base",
     "capi": "cluster api base",
 }

@@ -1,0 +1,1 @@
+skiff_room(streaming DEPS skiff_client skiff_http)

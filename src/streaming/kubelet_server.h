@@ -1,0 +1,52 @@
+// The kubelet's HTTPS server. It serves logs, exec, attach and port connections of the nodes in
+// this process to API servers, and to no other client.
+//
+// Threads: any but its loop's; the calls block until the loop has done them.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "base/certificate.h"
+#include "base/unique_fd.h"
+#include "base/uv_executor.h"
+#include "client/node_api.h"
+#include "http/http_server.h"
+#include "http/listener.h"
+
+namespace skiff::streaming {
+
+// The common name of the only client certificate that a kubelet accepts.
+inline constexpr char kKubeletClientName[] = "kube-apiserver-kubelet-client";
+
+struct KubeletSocket {
+  UniqueFd socket;
+  int port = 0;
+};
+
+// Binds port 10250 of `ip`, or a free port if that one is in use. The errors are http::Bind's.
+absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip);
+
+class KubeletServer {
+ public:
+  // `loop` and `nodes` outlive the server. kInvalidArgument: a certificate is malformed.
+  static absl::StatusOr<std::unique_ptr<KubeletServer>> Start(UvExecutor* loop, UniqueFd socket,
+                                                              const TlsIdentity& identity,
+                                                              const std::string& kubelet_ca_pem,
+                                                              client::NodeDirectory* nodes);
+  // Ends every stream. Destroy the server before its nodes stop, and stop the loop after them.
+  ~KubeletServer();
+
+  // Uses a renewed certificate for later connections. Also on the loop.
+  absl::Status SetIdentity(const TlsIdentity& identity, const std::string& kubelet_ca_pem);
+
+ private:
+  KubeletServer(UvExecutor* loop, TlsContext tls, client::NodeDirectory* nodes);
+
+  UvExecutor* const loop_;
+  http::HttpServer http_;
+  http::Listener listener_;
+};
+
+}  // namespace skiff::streaming

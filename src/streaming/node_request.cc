@@ -1,0 +1,101 @@
+#include "streaming/node_request.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "base/percent_encode.h"
+#include "base/status.h"
+#include "streaming/channel.h"
+
+namespace skiff::streaming {
+namespace {
+
+// Indexed by NodeRequest::Kind.
+constexpr absl::string_view kRequestPaths[] = {"/logs", "/process", "/port"};
+
+absl::StatusOr<std::optional<int64_t>> IntegerParameter(const http::Request& request,
+                                                        absl::string_view name) {
+  if (!request.HasQuery(name)) return std::nullopt;
+  int64_t value = 0;
+  if (absl::SimpleAtoi(request.Query(name), &value)) return value;
+  return absl::InvalidArgumentError(absl::StrCat("the parameter ", name, " is not an integer"));
+}
+
+absl::Status ParseLogOptions(const http::Request& request, client::LogOptions* out) {
+  out->container = std::string(request.Query("container"));
+  out->follow = request.Flag("follow");
+  out->previous = request.Flag("previous");
+  out->timestamps = request.Flag("timestamps");
+  SKIFF_ASSIGN_OR_RETURN(const auto since, IntegerParameter(request, "sinceMicros"));
+  if (since) out->since = absl::FromUnixMicros(*since);
+  SKIFF_ASSIGN_OR_RETURN(out->tail_lines, IntegerParameter(request, "tailLines"));
+  SKIFF_ASSIGN_OR_RETURN(out->limit_bytes, IntegerParameter(request, "limitBytes"));
+  SKIFF_ASSIGN_OR_RETURN(const auto offset, IntegerParameter(request, "offsetBytes"));
+  out->offset_bytes = offset.value_or(0);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::string RequestHead(const NodeRequest& request) {
+  std::string out = absl::StrCat("GET ", kRequestPaths[static_cast<size_t>(request.kind)],
+                                 "?node=", PercentEncode(request.node, "-."));
+  const auto add = [&out](absl::string_view name, const absl::AlphaNum& value) {
+    absl::StrAppend(&out, "&", name, "=", PercentEncode(value.Piece(), "-._~/"));
+  };
+  const auto flag = [&add](absl::string_view name, bool set) {
+    if (set) add(name, 1);
+  };
+  add("namespace", request.pod_namespace);
+  add("pod", request.pod);
+  if (request.kind == NodeRequest::Kind::kLogs) {
+    const client::LogOptions& logs = request.logs;
+    add("container", logs.container);
+    flag("follow", logs.follow);
+    flag("previous", logs.previous);
+    flag("timestamps", logs.timestamps);
+    if (logs.since) add("sinceMicros", absl::ToUnixMicros(*logs.since));
+    if (logs.tail_lines) add("tailLines", *logs.tail_lines);
+    if (logs.limit_bytes) add("limitBytes", *logs.limit_bytes);
+    add("offsetBytes", logs.offset_bytes);
+  } else if (request.kind == NodeRequest::Kind::kProcess) {
+    add("container", request.container);
+    for (const std::string& word : request.process.command) add("command", word);
+    flag("stdin", request.process.stdin);
+    flag("stdout", request.process.stdout);
+    flag("stderr", request.process.stderr);
+    flag("tty", request.process.tty);
+    flag("endsWithInput", request.process.ends_with_input);
+  } else {
+    add("port", request.port);
+    add("side", request.side == client::PortSide::kAddress ? "address" : "localhost");
+  }
+  absl::StrAppend(&out, " HTTP/1.1\r\nHost: kubelet\r\nConnection: Upgrade\r\nUpgrade: ",
+                  kChannelProtocol, "\r\n\r\n");
+  return out;
+}
+
+absl::StatusOr<NodeRequest> ParseNodeRequest(const http::Request& request) {
+  const auto* path = std::find(std::begin(kRequestPaths), std::end(kRequestPaths), request.path);
+  if (path == std::end(kRequestPaths)) return absl::NotFoundError("404 page not found");
+  NodeRequest out;
+  out.kind = static_cast<NodeRequest::Kind>(path - std::begin(kRequestPaths));
+  out.node = std::string(request.Query("node"));
+  out.pod_namespace = std::string(request.Query("namespace"));
+  out.pod = std::string(request.Query("pod"));
+  out.container = std::string(request.Query("container"));
+  SKIFF_RETURN_IF_ERROR(ParseLogOptions(request, &out.logs));
+  for (const auto& [name, value] : request.query) {
+    if (name == "command") out.process.command.push_back(value);
+  }
+  out.process.stdin = request.Flag("stdin");
+  out.process.stdout = request.Flag("stdout");
+  out.process.stderr = request.Flag("stderr");
+  out.process.tty = request.Flag("tty");
+  out.process.ends_with_input = request.Flag("endsWithInput");
+  SKIFF_ASSIGN_OR_RETURN(const auto port, IntegerParameter(request, "port"));
+  out.port = static_cast<uint16_t>(port.value_or(0));
+  if (request.Query("side") == "address") out.side = client::PortSide::kAddress;
+  return out;
+}
+
+}  // namespace skiff::streaming

@@ -1,0 +1,37 @@
+// A call of client::NodeApi as an HTTP request to a kubelet's server:
+//
+//   GET /logs?node=N&namespace=NS&pod=P&container=C&follow=1…
+//   GET /process?…&command=sh&command=-c…&stdin=1&tty=1
+//   GET /port?…&port=80&side=address
+//
+// Threads: any.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/node_api.h"
+#include "http/message.h"
+
+namespace skiff::streaming {
+
+struct NodeRequest {
+  enum class Kind { kLogs, kProcess, kPort };
+  Kind kind = Kind::kLogs;
+  std::string node;
+  std::string pod_namespace;
+  std::string pod;
+  std::string container;
+  client::LogOptions logs;
+  ProcessRequest process;
+  uint16_t port = 0;
+  client::PortSide side = client::PortSide::kLocalhost;
+};
+
+// Returns the request line and the headers, which ask for an upgrade to the channel protocol.
+std::string RequestHead(const NodeRequest& request);
+
+// kNotFound: the path is unknown. kInvalidArgument: a parameter is malformed.
+absl::StatusOr<NodeRequest> ParseNodeRequest(const http::Request& request);
+
+}  // namespace skiff::streaming
