@@ -125,6 +125,9 @@ skiff_code skiff_cluster_open(const skiff_options* options, skiff_cluster** clus
     skiff::ClusterOptions copy = given.options;
     SKIFF_RETURN_IF_ERROR(skiff::capi::ReadHarness(given, &copy));
     if (!given.wrong.empty()) return absl::InvalidArgumentError(given.wrong);
+    if (!given.worker.server.empty()) {
+      return absl::InvalidArgumentError("the options join a server: use skiff_worker_open");
+    }
     SKIFF_RETURN_IF_ERROR(CheckNames(copy.extensions));
     SKIFF_RETURN_IF_ERROR(skiff::capi::CheckMember(copy));
     SKIFF_ASSIGN_OR_RETURN(copy.runtime, ChooseRuntime(given.runtime, &copy.extensions.runtimes));

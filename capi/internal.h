@@ -18,6 +18,7 @@
 #include "base/unique_fd.h"
 #include "capi/skiff.h"
 #include "skiff/cluster.h"
+#include "skiff/worker.h"
 
 struct skiff_error {
   skiff_code code;
@@ -27,6 +28,7 @@ struct skiff_error {
 
 struct skiff_options {
   skiff::ClusterOptions options;
+  skiff::WorkerOptions worker;
   std::string runtime = "linux";
   std::string wrong;  // What no setter could say of its value.
   std::string clock = "real";

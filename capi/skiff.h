@@ -740,6 +740,39 @@ SKIFF_API skiff_code skiff_container_write_log(skiff_container* container, const
 /* Frees *container and sets it to NULL; the container goes on. NULL and *NULL are ignored. */
 SKIFF_API void skiff_container_free(skiff_container** container);
 
+/* ---- workers: nodes that join a cluster whose servers are on other machines ---- */
+
+typedef struct skiff_worker skiff_worker;
+
+/* Sets *token to a token with which workers can join the cluster in `data_dir` for `ttl_ms`. The
+ * server may be running. Free it with skiff_string_free. NOT_FOUND: no server has been started
+ * there. INVALID: `ttl_ms` is not positive. Blocks on disk. */
+SKIFF_API skiff_code skiff_token_create(const char* data_dir, int64_t ttl_ms, char** token,
+                                        skiff_error** error);
+
+/* For skiff_worker_open. `server` is "https://HOST:PORT". Both may be NULL after the first join. */
+SKIFF_API void skiff_options_set_join(skiff_options* options, const char* server,
+                                      const char* token);
+/* The Node's name (NULL: the host's) and its IPv4 address (NULL: the one that reaches the server).
+ */
+SKIFF_API void skiff_options_set_node(skiff_options* options, const char* name, const char* ip);
+SKIFF_API void skiff_options_add_node_label(skiff_options* options, const char* key,
+                                            const char* value);
+
+/* Joins the cluster, or resumes from the data directory, and blocks until the node is Ready. It
+ * reads the three options above, the data directory (required), the runtime, the registries and the
+ * verbosity. A worker that has joined before also starts while no server is reachable. The message
+ * of a refused join names the cause and the remedy, and nothing is left behind. ALREADY_EXISTS:
+ * another node has the name or the address. UNAVAILABLE: the server does not answer. */
+SKIFF_API skiff_code skiff_worker_open(const skiff_options* options, skiff_worker** worker,
+                                       skiff_error** error);
+/* "" if `worker` is NULL. The strings live as long as `worker`. */
+SKIFF_API const char* skiff_worker_name(const skiff_worker* worker);
+SKIFF_API const char* skiff_worker_node_ip(const skiff_worker* worker);
+/* Stops and frees *worker, also on failure, and sets it to NULL; NULL and *NULL are ignored. Pods
+ * keep running unless `stop_pods` is not 0. Blocks. No other thread may be using the handle. */
+SKIFF_API skiff_code skiff_worker_close(skiff_worker** worker, int stop_pods, skiff_error** error);
+
 #ifdef __cplusplus
 }
 #endif

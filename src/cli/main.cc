@@ -6,6 +6,7 @@
 #include "cli/arguments.h"
 #include "cli/commands.h"
 #include "cli/images.h"
+#include "cli/node.h"
 
 namespace {
 
@@ -25,6 +26,8 @@ struct Arguments {
   Common common;
   skiff::cli::DevOptions dev;
   skiff::cli::ServerOptions server;
+  skiff::cli::NodeCommandOptions node;
+  std::string ttl = "24h";
   skiff::cli::GetOptions get;
   skiff::cli::LogsOptions logs;
   skiff::cli::RunOptions run;
@@ -126,6 +129,37 @@ void AddServer(CLI::App& app, Arguments& args) {
   server->add_option("--join", args.server.join,
                      "At its first start: what `skiff member add` printed, or @FILE");
   server->callback([&args] { args.result = Report(skiff::cli::Server(args.server)); });
+}
+
+void AddWorkers(CLI::App& app, Arguments& args) {
+  CLI::App* node = app.add_subcommand("node", "Run a worker that joins a cluster");
+  skiff::cli::NodeCommandOptions& options = args.node;
+  node->add_option("--server", options.server, "https://HOST:PORT of any server");
+  node->add_option("--token", options.token, "What `skiff token create` printed, or @FILE");
+  node->add_option("--data-dir", options.data_dir, "For the node's key, images and pods")
+      ->required();
+  node->add_option("--name", options.name, "The Node's name; default: the host's");
+  node->add_option(
+      "--node-ip", options.node_ip,
+      "Where other machines reach this one; default: the address that reaches the server");
+  node->add_option("--label", options.labels, "KEY=VALUE for the Node; may be repeated")
+      ->delimiter(',');
+  node->add_option("--runtime", options.runtime, "For pods that name none")
+      ->check(CLI::IsMember({"linux", "process", "fake"}));
+  node->add_option("--registries", options.registries, kRegistriesHelp);
+  node->add_option("--certificate-lifetime", options.certificate_lifetime,
+                   "Of the node's certificates, which renew themselves");
+  node->add_flag("--stop-pods", options.stop_pods, "Remove the pods and their network on exit");
+  node->add_flag("-v,--verbose", options.verbose, "Log more on standard error");
+  node->callback([&args] { args.result = Report(skiff::cli::RunNode(args.node)); });
+
+  CLI::App* token = app.add_subcommand("token", "Tokens with which workers join");
+  token->require_subcommand(1);
+  CLI::App* create = token->add_subcommand("create", "Print a new token");
+  create->add_option("--data-dir", args.data_dir, "Of a server; default: the running one's");
+  create->add_option("--ttl", args.ttl, "How long workers can join with it");
+  create->callback(
+      [&args] { args.result = Report(skiff::cli::TokenCreate(args.data_dir, args.ttl)); });
 }
 
 using MemberCommand = absl::Status (*)(const std::string& data_dir, const std::string& name);
@@ -378,6 +412,7 @@ int main(int argc, char** argv) {
   Arguments args;
   AddDev(app, args);
   AddServer(app, args);
+  AddWorkers(app, args);
   AddMembers(app, args);
   AddSnapshots(app, args);
   AddObjects(app, args);

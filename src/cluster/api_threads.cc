@@ -6,6 +6,7 @@
 #include "base/notification.h"
 #include "base/run_on_loop.h"
 #include "cluster/member_group.h"
+#include "cluster/workers/worker_routes.h"
 
 namespace skiff::cluster {
 namespace {
@@ -32,7 +33,11 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
     thread.loop = std::make_unique<UvExecutor>("skiff-api");
     thread.http = std::make_unique<apiserver::http::HttpServer>(
         thread.loop.get(), limits,
-        [&thread](std::shared_ptr<apiserver::http::Exchange> exchange) {
+        [this, &thread](std::shared_ptr<apiserver::http::Exchange> exchange) {
+          if (worker_routes_ != nullptr &&
+              exchange->request().path.starts_with(client::kWorkerRoutes)) {
+            return worker_routes_->Handle(exchange, thread.loop.get());
+          }
           if (thread.handlers.empty()) {
             return apiserver::http::SendError(*exchange, UnreachableMembers());
           }

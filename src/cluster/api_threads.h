@@ -26,6 +26,8 @@
 
 namespace skiff::cluster {
 
+class WorkerRoutes;
+
 class ApiThreads {
  public:
   // Everything outlives it. Without `tls` it speaks in the clear.
@@ -34,6 +36,9 @@ class ApiThreads {
              std::shared_ptr<const apiserver::FrontProxy> front_proxy, client::NodeDirectory* nodes,
              Metrics* metrics);
   ~ApiThreads();
+
+  // Call it before ListenOn. `routes` outlives Stop().
+  void SetWorkerRoutes(WorkerRoutes* routes) { worker_routes_ = routes; }
 
   // Takes connections of this socket as well, which is bound.
   absl::Status ListenOn(UniqueFd bound) { return listener_->ListenOn(std::move(bound)); }
@@ -63,6 +68,7 @@ class ApiThreads {
   const std::shared_ptr<const apiserver::FrontProxy> front_proxy_;
   client::NodeDirectory* const nodes_;
   Metrics* const metrics_;
+  WorkerRoutes* worker_routes_ = nullptr;
   const std::shared_ptr<apiserver::OpenApi> openapi_ = std::make_shared<apiserver::OpenApi>();
   std::vector<Thread> threads_;
   // By member; of the first thread's loop.

@@ -29,6 +29,7 @@
 #include "cluster/job_result.h"
 #include "cluster/kind_name.h"
 #include "cluster/local_nodes.h"
+#include "cluster/log_sink.h"
 #include "cluster/log_stream.h"
 #include "cluster/member_group.h"
 #include "cluster/members.h"
@@ -40,6 +41,11 @@
 #include "cluster/subscription.h"
 #include "cluster/user_client.h"
 #include "cluster/virtual_time.h"
+#include "cluster/workers/cluster_nodes.h"
+#include "cluster/workers/image_fetch.h"
+#include "cluster/workers/member_kubelet.h"
+#include "cluster/workers/server_leases.h"
+#include "cluster/workers/worker_routes.h"
 #include "http/bind.h"
 
 namespace skiff {
@@ -49,22 +55,6 @@ namespace {
 constexpr int kPoolThreads = 4;
 // Of virtual time, until there is a leader and nodes are ready.
 constexpr absl::Duration kMembersMeet = absl::Minutes(2);
-
-std::shared_ptr<LogSink> SinkFor(LogVerbosity verbosity) {
-  switch (verbosity) {
-    case LogVerbosity::kSilent:
-      return nullptr;
-    case LogVerbosity::kError:
-      return StderrSink(LogLevel::kError);
-    case LogVerbosity::kWarning:
-      return StderrSink(LogLevel::kWarning);
-    case LogVerbosity::kInfo:
-      return StderrSink(LogLevel::kInfo);
-    case LogVerbosity::kDebug:
-      return StderrSink(LogLevel::kDebug);
-  }
-  return nullptr;
-}
 
 class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
  public:
@@ -105,8 +95,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       nodes.memory_bytes = int64_t{8} << 30;
       nodes.disk_bytes = int64_t{100} << 30;
     }
-    SKIFF_ASSIGN_OR_RETURN(nodes_,
-                           LocalNodes::Start(nodes, Served(), loops_.get(), sink_, &metrics_));
+    SKIFF_RETURN_IF_ERROR(StartNodes(std::move(nodes)));
     MakeHarness();
     SKIFF_RETURN_IF_ERROR(Listen());
     const bool settles = group_ != nullptr && virtual_time_ != nullptr;
@@ -132,10 +121,12 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     if (harness_ != nullptr) harness_->EndWaits();
     EndCalls(closed);
     if (control_plane_ != nullptr) control_plane_->server().CancelWebhooks();
+    if (all_nodes_ != nullptr) all_nodes_->Stop();
     gate_->AwaitEmpty();
     streams_.EndAll(closed);
     admin_.reset();
     if (api_threads_ != nullptr) api_threads_->Close();
+    if (member_kubelet_ != nullptr) member_kubelet_->Close();
     StopControllers();
     absl::Status result;
     if (nodes_ != nullptr) result = nodes_->Stop(stop_pods);
@@ -143,6 +134,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     if (group_ != nullptr) group_->Stop();
     if (api_threads_ != nullptr) api_threads_->Stop();
     harness_.reset();
+    worker_routes_.reset();
+    member_kubelet_.reset();
     nodes_.reset();
     if (hosted_loop_ != nullptr) hosted_loop_->Stop();
     if (front_ != nullptr) front_->Stop();
@@ -447,6 +440,43 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     return address.ok() ? address->host : "";
   }
 
+  absl::Status StartNodes(LocalNodesOptions nodes) {
+    if (identity_ && nodes.count > 0) {
+      SKIFF_ASSIGN_OR_RETURN(member_kubelet_,
+                             MemberKubelet::Bind(options_.member->listen, identity_->address));
+      nodes.annotations[kKubeletAddressAnnotation] = member_kubelet_->address();
+      nodes.cluster_images =
+          ImagesOfOtherMembers(&control_plane_->server(), identity_->name, authority_);
+    }
+    SKIFF_ASSIGN_OR_RETURN(
+        nodes_, LocalNodes::Start(std::move(nodes), Served(), loops_.get(), sink_, &metrics_));
+    if (control_plane_ != nullptr && !authority_.key_pem.empty()) {
+      all_nodes_ =
+          std::make_unique<ClusterNodes>(nodes_.get(), &control_plane_->server(), authority_);
+    }
+    if (member_kubelet_ == nullptr) return absl::OkStatus();
+    return member_kubelet_->Serve(authority_, nodes_.get());
+  }
+  client::NodeDirectory* AllNodes() const {
+    if (all_nodes_ != nullptr) return all_nodes_.get();
+    return nodes_.get();
+  }
+  // `bound` is the "HOST:PORT" that http::Bind has returned for `where`.
+  void AcceptWorkers(const ListenAddress& where, const std::string& bound) {
+    if (where.in_the_clear || control_plane_ == nullptr) return;
+    worker_routes_ = std::make_unique<WorkerRoutes>(
+        WorkerRoutesOptions{authority_,
+                            {{client::kNetworkSetting, network_.Encode()}},
+                            control_plane_.get(),
+                            nodes_->images()});
+    api_threads_->SetWorkerRoutes(worker_routes_.get());
+    if (!identity_) return;
+    const bool everywhere = where.host == "0.0.0.0" || where.host == "::";
+    const std::string& host = everywhere ? identity_->address : bound;
+    PublishServerAddress(Served(), front_.get(), identity_->name,
+                         host.substr(0, host.rfind(':')) + bound.substr(bound.rfind(':')));
+  }
+
   bool Restorable() const {
     return options_.data_dir.empty() && options_.runtime == RuntimeKind::kFake &&
            options_.extensions.runtimes.empty();
@@ -540,7 +570,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
                            MakeFrontProxy(authority_, SystemClock().Now()));
     api_threads_ = std::make_unique<ApiThreads>(
         tls, access_, std::make_shared<const apiserver::FrontProxy>(std::move(front_proxy)),
-        nodes_.get(), &metrics_);
+        AllNodes(), &metrics_);
+    AcceptWorkers(where, bound->address);
     SKIFF_RETURN_IF_ERROR(api_threads_->ListenOn(std::move(bound->socket)));
     SKIFF_ASSIGN_OR_RETURN(std::vector<UniqueFd> in_pods, nodes_->BindApi());
     for (UniqueFd& inside : in_pods) {
@@ -610,6 +641,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   std::unique_ptr<Loop> hosted_loop_;  // In virtual time.
   std::unique_ptr<HostedControllers> controllers_;
   std::unique_ptr<LocalNodes> nodes_;
+  std::unique_ptr<MemberKubelet> member_kubelet_;
+  std::unique_ptr<ClusterNodes> all_nodes_;  // Null if no other process can have nodes.
+  std::unique_ptr<WorkerRoutes> worker_routes_;
   std::unique_ptr<Harness> harness_;
   std::unique_ptr<ApiThreads> api_threads_;
   std::optional<ApiCertificates> certificates_;  // If it serves with TLS.
@@ -670,7 +704,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::FollowLogs(
     std::function<void(absl::Status)> on_end) {
   return Inside([&] {
     return streams_.Open(std::move(on_end), [&](OpenStreams::OnEnd end) {
-      return StartLogs(*objects_, nodes_.get(), front_.get(), query, std::move(on_data),
+      return StartLogs(*objects_, AllNodes(), front_.get(), query, std::move(on_data),
                        std::move(end));
     });
   });
@@ -686,7 +720,7 @@ absl::StatusOr<std::string> LocalCluster::Logs(const LogQuery& query) {
   } state;
   return Inside([&]() -> absl::StatusOr<std::string> {
     SKIFF_ASSIGN_OR_RETURN(const auto stream, StartLogs(
-                                                  *objects_, nodes_.get(), front_.get(), once,
+                                                  *objects_, AllNodes(), front_.get(), once,
                                                   [&](std::string data) { state.data += data; },
                                                   [&](absl::Status status) {
                                                     state.status = std::move(status);

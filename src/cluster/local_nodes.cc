@@ -68,6 +68,7 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
   SKIFF_ASSIGN_OR_RETURN(out->images_, OpenImages(out->options_.home));
   SKIFF_ASSIGN_OR_RETURN(out->puller_,
                          MakePuller(out->images_.get(), out->options_.registries_file));
+  out->puller_->SetClusterSource(out->options_.cluster_images);
   if (out->options_.count > 0 && IsReal(out->options_.runtime)) {
     SKIFF_RETURN_IF_ERROR(out->OpenMachine());
   }
@@ -76,6 +77,7 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
     if (!added.ok()) {
       // Pods that an earlier process has left running must survive a failed start.
       out->Stop(/*remove_pods=*/false).IgnoreError();
+      if (out->options_.on_failure) out->options_.on_failure();
       return added;
     }
   }
@@ -85,6 +87,12 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
 node::NodeOptions LocalNodes::Describe(int index) const {
   node::NodeOptions node;
   node.name = absl::StrCat(options_.prefix, "node-", index);
+  if (!options_.worker_name.empty()) {
+    node.name = options_.worker_name;
+    node.host_ip = options_.reached_at;
+  }
+  node.labels = options_.labels;
+  node.annotations = options_.annotations;
   node.state_dir = absl::StrCat(options_.home, "/nodes/", node.name);
   node.cpu_millis =
       options_.cpu_millis > 0 ? options_.cpu_millis : sysconf(_SC_NPROCESSORS_ONLN) * 1000;
@@ -135,6 +143,7 @@ absl::Status LocalNodes::OpenMachine() {
 
 // Its runtimes are there.
 void LocalNodes::StartNode(One* one, node::NodeOptions options) {
+  if (!options_.worker_name.empty()) options.pod_cidr.clear();  // NodeRestriction forbids it.
   options.runtimes["fake"] = one->fake_runtime.get();
   if (one->simulated_network != nullptr) {
     options.networks["fake"] = one->simulated_network.get();
@@ -176,6 +185,10 @@ absl::Status LocalNodes::Stop(bool remove_pods) {
 absl::StatusOr<std::vector<UniqueFd>> LocalNodes::BindApi() {
   if (machine_ == nullptr || !options_.api_in_pods) return std::vector<UniqueFd>();
   return machine_->BindApi();
+}
+
+void LocalNodes::RouteApi(uint32_t address, uint16_t port) {
+  if (machine_ != nullptr) machine_->RouteApi({address, port});
 }
 
 absl::StatusOr<LocalNodes::One*> LocalNodes::Named(const std::string& name) {

@@ -1,6 +1,7 @@
 // The nodes of a cluster that run in this process: their agents, runtimes, images and networks.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -20,6 +21,7 @@
 #include "network/simulated_network.h"
 #include "node/node.h"
 #include "runtime/fake/fake_runtime.h"
+#include "runtime/image/image_puller.h"
 #include "runtime/image/image_store.h"
 #include "skiff/cluster.h"
 
@@ -31,7 +33,13 @@ namespace skiff::cluster {
 
 struct LocalNodesOptions {
   int count = 1;
-  std::string prefix;  // Of their names, where other members of the cluster have nodes, too.
+  std::string prefix;       // Of their names, where other members of the cluster have nodes, too.
+  std::string worker_name;  // Set for the single node of a worker; `reached_at` is its address.
+  std::map<std::string, std::string> labels;
+  std::map<std::string, std::string> annotations;
+  runtime::ClusterImageSource cluster_images;  // Optional.
+  // Called when Start fails, while the loops on which the client answers still exist.
+  std::function<void()> on_failure;
   RuntimeKind runtime = RuntimeKind::kLinux;
   std::string home;  // Of the whole cluster.
   // What each node has; 0: what the machine has.
@@ -65,6 +73,8 @@ class LocalNodes final : public client::NodeDirectory {
 
   // Where pods find the API, a bound socket for each node's; empty if they are not to.
   absl::StatusOr<std::vector<UniqueFd>> BindApi();
+  // On a worker instead: sends that traffic to an API server on another machine.
+  void RouteApi(uint32_t address, uint16_t port);
 
   // Faults, of nodes with simulated pods. kNotFound: no such node; kFailedPrecondition: it is dead,
   // or alive already.

@@ -124,7 +124,13 @@ void Node::RunPull(const std::string& uid, const PodPlan& plan,
     }
     absl::Status status = CheckStoredImage(*puller->store(), container, request.credentials);
     std::string pulled;
-    if (!status.ok() && container.image_pull_policy() != "Never") {
+    request.cluster_only = container.image_pull_policy() == "Never";
+    if (request.cluster_only && absl::IsNotFound(status)) {
+      // An image that was loaded on a server counts as present on every node.
+      if (puller->Pull(request, cancellation.get()).ok()) {
+        status = CheckStoredImage(*puller->store(), container, request.credentials);
+      }
+    } else if (!status.ok() && !request.cluster_only) {
       on_loop([this, plan](Pod& now, ImagePull& current) {
         current.asked_registry = true;
         Say(now, "Normal", "Pulling", "Pulling image \"" + current.image + "\"", plan.container);

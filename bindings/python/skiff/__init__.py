@@ -16,12 +16,14 @@ from .harness import SavedCluster
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
 from .streams import Event, LogStream, Watch
+from .worker import Worker, create_join_token
 
 __version__ = _lib.skiff_version().decode()
 __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerResult", "Controller",
            "ControllerClient", "Denied", "Event", "JobResult", "LogStream", "Member", "MemberInfo",
            "Review", "Runtime", "SavedCluster", "UserObjects", "Watch", "admission",
            "check_host", "controller", "restore_snapshot", "save_offline",
+           "Worker", "create_join_token",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",

@@ -188,6 +188,11 @@ bool ImagePuller::MayRetryAfter(const absl::Status& error) {
 absl::StatusOr<Image> ImagePuller::PullFromAny(const ImageReference& image,
                                                const PullRequest& request,
                                                http::Cancellation* cancellation) {
+  if (cluster_source_) {
+    absl::StatusOr<Image> copied = cluster_source_(image, store_, cancellation);
+    if (!absl::IsNotFound(copied.status())) return copied;
+  }
+  if (request.cluster_only) return store_->Find(request.image);
   std::vector<std::string> errors;
   absl::StatusCode code = absl::StatusCode::kUnavailable;
   for (RegistryEndpoint& endpoint : EndpointsFor(config_, image)) {

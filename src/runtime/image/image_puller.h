@@ -4,6 +4,7 @@
 // while a pull runs. The store outlives it.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -21,8 +22,13 @@ struct PullRequest {
   std::string image;
   // From the pod's pull secrets. They are tried in order, and then the node's own.
   std::vector<RegistryCredential> credentials;
-  PullProgress progress;  // Optional.
+  PullProgress progress;      // Optional.
+  bool cluster_only = false;  // No registry is asked (imagePullPolicy Never).
 };
+
+// Copies an image from another machine of the cluster into the store. kNotFound: none has it.
+using ClusterImageSource = std::function<absl::StatusOr<Image>(
+    const ImageReference& image, ImageStore* store, http::Cancellation* cancellation)>;
 
 class ImagePuller {
  public:
@@ -40,6 +46,9 @@ class ImagePuller {
   // the file system is less than 80% full. Returns them.
   absl::StatusOr<std::vector<Image>> CollectGarbage();
 
+  // `source` is asked before any registry. Call it before the first pull.
+  void SetClusterSource(ClusterImageSource source) { cluster_source_ = std::move(source); }
+
   ImageStore* store() const { return store_; }
 
  private:
@@ -54,6 +63,7 @@ class ImagePuller {
 
   ImageStore* const store_;
   const RegistryConfig config_;
+  ClusterImageSource cluster_source_;
   const SystemClock clock_;  // The store's times of last use are the file system's.
   Mutex mutex_;
   CondVar finished_;

@@ -1,0 +1,78 @@
+"""A worker: one node that runs pods for a cluster whose servers are on other machines."""
+from __future__ import annotations
+
+import ctypes
+import os
+import weakref
+from collections.abc import Mapping
+
+from . import errors
+from ._arguments import number, text
+from ._library import Handle, lib, take
+
+
+def create_join_token(data_dir: str | os.PathLike[str], ttl: float = 24 * 3600) -> str:
+    """Returns a token with which workers can join the cluster in `data_dir` for `ttl` seconds.
+
+    The server may be running. NotFoundError: no server has been started in that directory.
+    """
+    out, error = ctypes.c_void_p(), ctypes.c_void_p()
+    errors.check(lib.skiff_token_create(text(os.fsencode(data_dir)), number(ttl * 1000, 64),
+                                        ctypes.byref(out), ctypes.byref(error)), error)
+    return take(out).decode()
+
+
+def _close(handle: Handle, stop_pods: bool) -> None:
+    def free(pointer: ctypes.c_void_p) -> None:
+        error = ctypes.c_void_p()
+        errors.check(lib.skiff_worker_close(ctypes.byref(pointer), int(stop_pods),
+                                            ctypes.byref(error)), error)
+
+    handle.close(free)
+
+
+class Worker:
+    """Joins a cluster and returns once the node is Ready. Use it in a with statement, or close it.
+
+    data_dir holds the node's key, images and pods. server ("https://HOST:PORT") and token (from
+    create_join_token) are needed for the first join. name defaults to the host's, and node_ip to
+    the address that reaches the server. runtime is "linux", "process" or "fake". verbosity sets the
+    log lines on standard error, from 0 (none) to 4. registries is a file as for Cluster.
+    """
+
+    def __init__(self, data_dir: str | os.PathLike[str], server: str | None = None,
+                 token: str | None = None, *, name: str | None = None, node_ip: str | None = None,
+                 labels: Mapping[str, str] | None = None, runtime: str = "linux",
+                 registries: str | os.PathLike[str] | None = None, verbosity: int = 0) -> None:
+        pointer, error = ctypes.c_void_p(), ctypes.c_void_p()
+        options = ctypes.c_void_p(lib.skiff_options_new())
+        if not options.value:
+            raise MemoryError
+        try:
+            lib.skiff_options_set_data_dir(options, text(os.fsencode(data_dir)))
+            lib.skiff_options_set_join(options, text(server), text(token))
+            lib.skiff_options_set_node(options, text(name), text(node_ip))
+            for key, value in (labels or {}).items():
+                lib.skiff_options_add_node_label(options, text(key), text(value))
+            lib.skiff_options_set_runtime(options, text(runtime))
+            if registries is not None:
+                lib.skiff_options_set_registries(options, text(os.fsencode(registries)))
+            lib.skiff_options_set_verbosity(options, number(verbosity, 32))
+            code = lib.skiff_worker_open(options, ctypes.byref(pointer), ctypes.byref(error))
+        finally:
+            lib.skiff_options_free(ctypes.byref(options))
+        errors.check(code, error)
+        self.name: str = lib.skiff_worker_name(pointer).decode()
+        self.node_ip: str = lib.skiff_worker_node_ip(pointer).decode()
+        self._handle = Handle(pointer, lambda: errors.UnavailableError("the worker is closed"))
+        weakref.finalize(self, _close, self._handle, False)
+
+    def close(self, stop_pods: bool = False) -> None:
+        """Stops the worker. Its pods keep running unless `stop_pods` is set. Idempotent."""
+        _close(self._handle, stop_pods)
+
+    def __enter__(self) -> Worker:  # noqa: PYI034 (typing.Self needs Python 3.11)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

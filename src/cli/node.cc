@@ -1,0 +1,109 @@
+#include "cli/node.h"
+
+#include <pthread.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <csignal>
+#include <cstdlib>
+#include <fstream>
+#include <iostream>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/uv_executor.h"
+#include "cli/running_cluster.h"
+#include "skiff/worker.h"
+
+namespace skiff::cli {
+namespace {
+
+absl::StatusOr<absl::Duration> PositiveDuration(const char* flag, const std::string& text) {
+  absl::Duration duration;
+  if (absl::ParseDuration(text, &duration) && duration > absl::ZeroDuration() &&
+      duration != absl::InfiniteDuration()) {
+    return duration;
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat(flag, ": \"", text, "\" is not a positive duration such as 90s, 15m or 24h"));
+}
+
+absl::StatusOr<std::string> ReadToken(const std::string& argument) {
+  std::string token = argument;
+  if (argument.starts_with('@') && !(std::ifstream(argument.substr(1)) >> token)) {
+    return absl::NotFoundError("--token: cannot read a token from " + argument.substr(1));
+  }
+  return std::string(absl::StripAsciiWhitespace(token));
+}
+
+absl::StatusOr<WorkerOptions> WorkerOptionsOf(const NodeCommandOptions& given) {
+  WorkerOptions out;
+  out.server = given.server;
+  SKIFF_ASSIGN_OR_RETURN(out.token, ReadToken(given.token));
+  out.data_dir = given.data_dir;
+  out.name = given.name;
+  out.node_ip = given.node_ip;
+  out.registries = given.registries;
+  for (const std::string& label : given.labels) {
+    const size_t equals = label.find('=');
+    if (equals == std::string::npos) {
+      return absl::InvalidArgumentError(absl::StrCat("--label: \"", label, "\" is not KEY=VALUE"));
+    }
+    out.labels[label.substr(0, equals)] = label.substr(equals + 1);
+  }
+  out.runtime = given.runtime == "fake"      ? RuntimeKind::kFake
+                : given.runtime == "process" ? RuntimeKind::kProcess
+                                             : RuntimeKind::kLinux;
+  SKIFF_ASSIGN_OR_RETURN(out.certificate_lifetime,
+                         PositiveDuration("--certificate-lifetime", given.certificate_lifetime));
+  out.verbosity = given.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
+  return out;
+}
+
+}  // namespace
+
+absl::Status RunNode(const NodeCommandOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(WorkerOptions worker_options, WorkerOptionsOf(options));
+  // Blocked before any thread starts, so that only sigwait receives them.
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int number : {SIGTERM, SIGINT, SIGUSR1}) sigaddset(&signals, number);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  files.rlim_cur = files.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &files);
+
+  absl::StatusOr<std::unique_ptr<Worker>> worker;
+  std::atomic<bool> opened = false;
+  int received = SIGUSR1;
+  {
+    ThreadPool opener(1);
+    opener.Run([&] {
+      worker = Worker::Open(std::move(worker_options));
+      opened = true;
+      kill(getpid(), SIGUSR1);
+    });
+    while (received == SIGUSR1 && !opened) sigwait(&signals, &received);
+    if (!opened) {  // Every step of a start can be repeated, so none has to finish.
+      std::cerr << "skiff: stopped before the node was ready" << std::endl;
+      std::_Exit(1);
+    }
+  }
+  SKIFF_RETURN_IF_ERROR(worker.status());
+  std::cout << "ready as node " << (*worker)->name() << " at " << (*worker)->node_ip() << std::endl;
+  while (received == SIGUSR1) sigwait(&signals, &received);
+  return (*worker)->Close(options.stop_pods);
+}
+
+absl::Status TokenCreate(const std::string& data_dir, const std::string& ttl) {
+  SKIFF_ASSIGN_OR_RETURN(const absl::Duration lifetime, PositiveDuration("--ttl", ttl));
+  SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindDataDir(data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::string token, CreateJoinToken(dir, lifetime));
+  std::cout << token << "\n";
+  return absl::OkStatus();
+}
+
+}  // namespace skiff::cli

@@ -1,0 +1,30 @@
+// `skiff node` and `skiff token create`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+
+namespace skiff::cli {
+
+struct NodeCommandOptions {
+  std::string server;
+  std::string token;  // Or @FILE.
+  std::string data_dir;
+  std::string name;
+  std::string node_ip;
+  std::vector<std::string> labels;  // KEY=VALUE
+  std::string runtime = "linux";
+  std::string registries;
+  std::string certificate_lifetime = "8760h";
+  bool stop_pods = false;
+  bool verbose = false;
+};
+// Runs a worker until SIGTERM or SIGINT.
+absl::Status RunNode(const NodeCommandOptions& options);
+
+// Prints a join token. `ttl` is a duration such as "24h".
+absl::Status TokenCreate(const std::string& data_dir, const std::string& ttl);
+
+}  // namespace skiff::cli

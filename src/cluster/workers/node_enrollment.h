@@ -1,0 +1,41 @@
+// The server's decisions about a worker that joins or renews its certificates.
+//
+// Threads: any.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "api/object.h"
+#include "base/certificate.h"
+#include "client/remote/worker_protocol.h"
+#include "store/store.h"
+
+namespace skiff::cluster {
+
+// The CA of kubelets' serving certificates and of the API servers' certificate for calling them. It
+// is derived from the API's CA but separate from it, so that no worker can pose as an API server.
+absl::StatusOr<TlsIdentity> KubeletAuthority(const TlsIdentity& api_authority);
+
+// Returns the short form of a public key's hash that names the key in certificates and Nodes.
+absl::StatusOr<std::string> NodeKeyId(const std::string& public_key_pem);
+
+// kInvalidArgument: the name, the address or a label is not allowed.
+absl::Status CheckEnrollRequest(const client::EnrollRequest& request);
+
+// kFailedPrecondition, with both times: the worker's clock is far from `now`.
+absl::Status CheckWorkerClock(const client::EnrollRequest& request, absl::Time now);
+
+// Returns the Node to create, or null if the key's Node exists. kAlreadyExists: another node has
+// the name or the address.
+absl::StatusOr<api::MessagePtr> PlanNode(const store::Snapshot& state,
+                                         const client::EnrollRequest& request,
+                                         const std::string& key_id);
+
+absl::StatusOr<client::Enrollment> IssueNodeCertificates(const TlsIdentity& api_authority,
+                                                         const TlsIdentity& kubelet_authority,
+                                                         const client::EnrollRequest& request,
+                                                         absl::Time now);
+
+}  // namespace skiff::cluster

@@ -1,0 +1,212 @@
+// skiff::Worker: joins a cluster and runs one node over a ServerLink.
+#include "skiff/worker.h"
+
+#include <unistd.h>
+
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "api/cluster_network.h"
+#include "base/ipv4.h"
+#include "base/public_key.h"
+#include "base/status.h"
+#include "client/remote/join_token.h"
+#include "cluster/local_nodes.h"
+#include "cluster/log_sink.h"
+#include "cluster/workers/cluster_nodes.h"
+#include "cluster/workers/node_enrollment.h"
+#include "cluster/workers/node_readiness.h"
+#include "cluster/workers/server_link.h"
+#include "cluster/workers/worker_addresses.h"
+
+namespace skiff {
+namespace cluster {
+namespace {
+
+constexpr int kWorkerPoolThreads = 4;
+
+absl::Status CheckWorkerOptions(const WorkerOptions& options) {
+  if (options.data_dir.empty()) {
+    return absl::InvalidArgumentError("a worker needs a data directory for its key and its pods");
+  }
+  if (options.runtime == RuntimeKind::kCustom) {
+    return absl::InvalidArgumentError("option runtime: a worker takes linux, process or fake");
+  }
+  if (options.runtime != RuntimeKind::kFake && geteuid() != 0) {
+    return absl::PermissionDeniedError(
+        "running real pods needs root: run as root, or choose the fake runtime");
+  }
+  if (!options.server.empty()) SKIFF_RETURN_IF_ERROR(ServerAddressOf(options.server).status());
+  if (!options.token.empty()) SKIFF_RETURN_IF_ERROR(client::ParseJoinToken(options.token).status());
+  if (!options.node_ip.empty() && !IsLocalIp(options.node_ip)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the node IP \"", options.node_ip, "\" is not an IPv4 address of this machine: choose one ",
+        "that `ip address` shows, or leave it out to use the one that reaches the server"));
+  }
+  return absl::OkStatus();
+}
+
+// Returns the stored identity with the options applied, or one that still lacks its certificates.
+absl::StatusOr<WorkerIdentity> PlanIdentity(const WorkerOptions& options,
+                                            const std::optional<WorkerIdentity>& stored) {
+  if (!stored && (options.server.empty() || options.token.empty())) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "data directory ", options.data_dir, " has not joined a cluster yet: give the server's ",
+        "URL and a token from `skiff token create`"));
+  }
+  WorkerIdentity out = stored.value_or(WorkerIdentity());
+  if (stored && !options.name.empty() && options.name != stored->name) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("data directory ", options.data_dir, " belongs to node \"", stored->name,
+                     "\", not \"", options.name, "\": give that name, or another directory"));
+  }
+  if (stored && !options.token.empty() &&
+      client::ParseJoinToken(options.token)->ca_hash !=
+          HashOfCertificateKey(stored->ca_pem).value_or("")) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "data directory ", options.data_dir, " belongs to another cluster than the token: to join ",
+        "the token's cluster, remove ", options.data_dir, "/worker or choose another directory"));
+  }
+  if (!stored) out.name = options.name.empty() ? ShortHostName() : options.name;
+  if (!options.server.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(const std::string first, ServerAddressOf(options.server));
+    std::erase(out.servers, first);
+    out.servers.insert(out.servers.begin(), first);
+  }
+  if (!options.node_ip.empty()) out.node_ip = options.node_ip;
+  if (!IsLocalIp(out.node_ip)) {
+    SKIFF_ASSIGN_OR_RETURN(out.node_ip, LocalIpTowards(out.servers.front()));
+  }
+  return out;
+}
+
+class JoinedWorker final : public Worker {
+ public:
+  explicit JoinedWorker(WorkerOptions options)
+      : options_(std::move(options)), sink_(SinkFor(options_.verbosity)) {}
+  ~JoinedWorker() override { Close(/*stop_pods=*/false).IgnoreError(); }
+
+  absl::Status Start() {
+    SKIFF_RETURN_IF_ERROR(CheckWorkerOptions(options_));
+    SKIFF_RETURN_IF_ERROR(CheckDescriptors(/*simulated=*/false));
+    SKIFF_ASSIGN_OR_RETURN(directory_, WorkerDirectory::Open(options_.data_dir));
+    absl::Status status = Connect();
+    if (status.ok()) status = StartNode();
+    if (!status.ok() && !directory_->identity() && !may_have_node_) directory_->RemoveCreated();
+    return status;
+  }
+
+  absl::Status Close(bool stop_pods) override {
+    MutexLock lock(&mutex_);
+    absl::Status result;
+    if (link_ != nullptr) link_->Close();
+    if (nodes_ != nullptr) result = nodes_->Stop(stop_pods);
+    if (link_ != nullptr) link_->Stop();
+    nodes_.reset();
+    link_.reset();
+    loops_.reset();
+    directory_.reset();
+    return result;
+  }
+
+  std::string name() const override { return identity_.name; }
+  std::string node_ip() const override { return identity_.node_ip; }
+
+ private:
+  absl::Status Connect() {
+    SKIFF_ASSIGN_OR_RETURN(identity_, PlanIdentity(options_, directory_->identity()));
+    client::EnrollRequest request;
+    request.name = identity_.name;
+    request.address = identity_.node_ip;
+    request.labels = options_.labels;
+    request.lifetime = options_.certificate_lifetime;
+    SKIFF_ASSIGN_OR_RETURN(request.public_key_pem, PublicKeyOf(directory_->key_pem()));
+    SKIFF_RETURN_IF_ERROR(CheckEnrollRequest(request));
+    SKIFF_ASSIGN_OR_RETURN(kubelet_socket_, streaming::BindKubeletSocket(identity_.node_ip));
+    const bool joins = !directory_->identity() ||
+                       (!options_.token.empty() && identity_.enrollment.expires < clock_.Now());
+    if (joins) SKIFF_RETURN_IF_ERROR(Join(request));
+    link_ = std::make_unique<ServerLink>(directory_.get(), identity_, std::move(request),
+                                         Logger(sink_, "worker"));
+    SKIFF_RETURN_IF_ERROR(link_->Start(/*renew=*/!joins));
+    identity_ = link_->identity();
+    return absl::OkStatus();
+  }
+
+  absl::Status Join(client::EnrollRequest request) {
+    const std::string& server = identity_.servers.front();
+    SKIFF_ASSIGN_OR_RETURN(identity_.ca_pem, client::FetchClusterCa(server, options_.token));
+    request.now = clock_.Now();
+    auto enrollment = client::EnrollWithToken(server, identity_.ca_pem, options_.token, request);
+    may_have_node_ = enrollment.ok() || absl::IsUnavailable(enrollment.status()) ||
+                     absl::IsDeadlineExceeded(enrollment.status());
+    if (!enrollment.ok()) return Annotate(enrollment.status(), "cannot join " + server);
+    identity_.enrollment = *std::move(enrollment);
+    return directory_->Save(identity_);
+  }
+
+  absl::Status StartNode() {
+    const std::string kubelet = client::JoinHostPort(identity_.node_ip, kubelet_socket_.port);
+    LocalNodesOptions node;
+    node.worker_name = identity_.name;
+    node.runtime = options_.runtime;
+    node.home = directory_->data_dir();
+    node.reached_at = identity_.node_ip;
+    node.labels = options_.labels;
+    node.annotations[kKubeletAddressAnnotation] = kubelet;
+    SKIFF_ASSIGN_OR_RETURN(
+        node.network,
+        api::ClusterNetwork::Decode(identity_.enrollment.settings[client::kNetworkSetting]));
+    node.registries_file = options_.registries;
+    node.cluster_images = [this](const ImageReference& image, runtime::ImageStore* store,
+                                 http::Cancellation* cancellation) {
+      return FetchImageFromServers(link_->image_servers(), image, store, cancellation);
+    };
+    node.on_failure = [this] {
+      if (!directory_->identity()) may_have_node_ = !link_->Withdraw().ok();
+      link_->Stop();
+    };
+    loops_ = std::make_unique<ThreadLoops>(kWorkerPoolThreads);
+    SKIFF_ASSIGN_OR_RETURN(nodes_, LocalNodes::Start(std::move(node), link_->client(), loops_.get(),
+                                                     sink_, &metrics_));
+    SKIFF_RETURN_IF_ERROR(link_->ServeKubelet(std::move(kubelet_socket_.socket), nodes_.get()));
+    link_->OnServer([this](const std::string& address) { RouteApiTo(address); });
+    return AwaitNodeReady(link_->client(), nodes_->loop(), identity_.name, kubelet,
+                          [this] { return link_->offline(); });
+  }
+
+  // Pods reach the Service `kubernetes` at the server that the worker itself uses.
+  void RouteApiTo(const std::string& address) {
+    const auto ip = ResolveServerIp(address);
+    uint32_t port = 0;
+    if (ip.ok() && absl::SimpleAtoi(address.substr(address.rfind(':') + 1), &port)) {
+      nodes_->RouteApi(ParseIpv4(*ip).value_or(0), static_cast<uint16_t>(port));
+    }
+  }
+
+  const WorkerOptions options_;
+  const std::shared_ptr<LogSink> sink_;
+  const SystemClock clock_;
+  Metrics metrics_;
+  Mutex mutex_;  // Of Close.
+  WorkerIdentity identity_;
+  // A first join may have created the Node. Its key must then stay, or the name would be lost.
+  bool may_have_node_ = false;
+  streaming::KubeletSocket kubelet_socket_;
+  std::unique_ptr<WorkerDirectory> directory_;
+  std::unique_ptr<ThreadLoops> loops_;
+  std::unique_ptr<ServerLink> link_;
+  std::unique_ptr<LocalNodes> nodes_;
+};
+
+}  // namespace
+}  // namespace cluster
+
+absl::StatusOr<std::unique_ptr<Worker>> Worker::Open(WorkerOptions options) {
+  auto worker = std::make_unique<cluster::JoinedWorker>(std::move(options));
+  SKIFF_RETURN_IF_ERROR(worker->Start());
+  return worker;
+}
+
+}  // namespace skiff

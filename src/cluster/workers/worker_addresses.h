@@ -1,0 +1,28 @@
+// The addresses that a worker is started with.
+//
+// Threads: any. Resolving a host name blocks.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace skiff::cluster {
+
+// Returns "HOST:PORT" for "https://HOST[:PORT]" or "HOST[:PORT]"; the default port is 6443.
+// kInvalidArgument.
+absl::StatusOr<std::string> ServerAddressOf(const std::string& url);
+
+// Returns the IPv4 address of the host in "HOST:PORT". kUnavailable: it has none.
+absl::StatusOr<std::string> ResolveServerIp(const std::string& address);
+
+// Returns the source address that the routing table chooses for the server. Sends no packet.
+absl::StatusOr<std::string> LocalIpTowards(const std::string& address);
+
+// Whether `ip` is an IPv4 address of this machine.
+bool IsLocalIp(const std::string& ip);
+
+// The host name in lower case, without its domain.
+std::string ShortHostName();
+
+}  // namespace skiff::cluster

@@ -1,0 +1,156 @@
+#include "cluster/workers/worker_routes.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "apiserver/auth/authenticator.h"
+#include "apiserver/http/answer.h"
+#include "base/status.h"
+#include "client/remote/join_token.h"
+#include "cluster/workers/cluster_nodes.h"
+#include "cluster/workers/node_enrollment.h"
+#include "cluster/workers/server_leases.h"
+#include "http/client.h"
+#include "store/member_note.h"
+
+namespace skiff::cluster {
+
+WorkerRoutes::WorkerRoutes(WorkerRoutesOptions options)
+    : options_(std::move(options)), instance_(Rng::FromSystem().Uuid()) {}
+
+void WorkerRoutes::Handle(const ExchangePtr& exchange, Executor* loop) {
+  const http::Request& request = exchange->request();
+  if (request.method == "GET" && request.path == client::kCaRoute) {
+    return http::SendText(*exchange, 200, options_.api_authority.certificate_pem);
+  }
+  if (request.method == "GET" && request.path == client::kImageRoute) {
+    const TlsSession* tls = exchange->tls();
+    const bool is_member = tls != nullptr && tls->peer_common_name() == kMemberKubeletName;
+    const absl::Status known = is_member ? absl::OkStatus() : AuthenticateNode(*exchange).status();
+    if (!known.ok()) return apiserver::http::SendError(*exchange, known);
+    return images_.Serve(exchange, loop);
+  }
+  options_.plane->server().Fresh(loop, [this, exchange, loop](absl::Status status) {
+    if (status.ok()) status = Route(exchange, loop);
+    if (!status.ok()) apiserver::http::SendError(*exchange, status);
+  });
+}
+
+absl::Status WorkerRoutes::Route(const ExchangePtr& exchange, Executor* loop) {
+  const std::string& method = exchange->request().method;
+  const std::string& path = exchange->request().path;
+  if (method == "POST" && path == client::kNodeRoute) return Enroll(exchange, loop);
+  SKIFF_ASSIGN_OR_RETURN(const apiserver::NodeIdentity node, AuthenticateNode(*exchange));
+  if (method == "DELETE" && path == client::kNodeRoute) return Withdraw(exchange, loop, node.name);
+  if (method == "GET" && path == client::kServersRoute) {
+    ListServers(exchange, loop);
+    return absl::OkStatus();
+  }
+  return absl::NotFoundError(absl::StrCat("there is no route ", method, " ", path));
+}
+
+api::ObjectPtr WorkerRoutes::FindNode(const std::string& name) const {
+  return options_.plane->server().snapshot()->Get(
+      store::Key(api::ResourceOf<corev1::Node>(), "", name));
+}
+
+absl::StatusOr<apiserver::NodeIdentity> WorkerRoutes::AuthenticateNode(
+    const http::Exchange& exchange) const {
+  const auto user = apiserver::Authenticator().Authenticate(exchange.tls(), "");
+  const auto node = user.ok() ? apiserver::NodeIdentityOf(**user) : std::nullopt;
+  if (!node || node->key_id.empty()) {
+    return absl::UnauthenticatedError(
+        "the node's certificate is missing or has expired: start the worker with a new token from "
+        "`skiff token create`");
+  }
+  if (apiserver::IsSuperseded(*node, FindNode(node->name))) {
+    return absl::PermissionDeniedError(absl::StrCat(
+        "another machine has joined as node \"", node->name,
+        "\" since this one was deleted: ", "join under another name with an empty data directory"));
+  }
+  return *node;
+}
+
+absl::Status WorkerRoutes::AuthorizeEnrollment(const http::Exchange& exchange,
+                                               const client::EnrollRequest& request,
+                                               const std::string& key_id, absl::Time now) const {
+  absl::string_view token = exchange.request().Header("authorization");
+  if (absl::ConsumePrefix(&token, "Bearer ")) {
+    SKIFF_RETURN_IF_ERROR(client::VerifyJoinToken(options_.api_authority, token, now));
+    return CheckWorkerClock(request, now);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const apiserver::NodeIdentity node, AuthenticateNode(exchange));
+  if (node.name == request.name && node.key_id == key_id) return absl::OkStatus();
+  return absl::PermissionDeniedError("a node can renew only its own name and key");
+}
+
+absl::Status WorkerRoutes::Enroll(const ExchangePtr& exchange, Executor* loop) {
+  const absl::Time now = loop->clock().Now();
+  SKIFF_ASSIGN_OR_RETURN(const client::EnrollRequest request,
+                         client::ParseEnrollRequest(exchange->request().body));
+  SKIFF_ASSIGN_OR_RETURN(const std::string key_id, NodeKeyId(request.public_key_pem));
+  SKIFF_RETURN_IF_ERROR(AuthorizeEnrollment(*exchange, request, key_id, now));
+  SKIFF_RETURN_IF_ERROR(CheckEnrollRequest(request));
+  SKIFF_ASSIGN_OR_RETURN(api::MessagePtr node,
+                         PlanNode(*options_.plane->server().snapshot(), request, key_id));
+  SKIFF_ASSIGN_OR_RETURN(const TlsIdentity kubelet_ca, KubeletAuthority(options_.api_authority));
+  SKIFF_ASSIGN_OR_RETURN(client::Enrollment enrollment,
+                         IssueNodeCertificates(options_.api_authority, kubelet_ca, request, now));
+  enrollment.settings = options_.settings;
+  if (node == nullptr) {
+    apiserver::http::SendJson(*exchange, 200, client::ToJson(enrollment));
+  } else {
+    // Of two machines that join under one name at once, the store lets one create the Node.
+    CommitThenSend(client::Write::Create(std::move(node)), exchange, loop,
+                   client::ToJson(enrollment));
+  }
+  return absl::OkStatus();
+}
+
+// A node that has run must not delete its Node: it could come back without its taints.
+absl::Status WorkerRoutes::Withdraw(const ExchangePtr& exchange, Executor* loop,
+                                    const std::string& name) {
+  const api::ObjectPtr node = FindNode(name);
+  if (node == nullptr) return absl::NotFoundError(absl::StrCat("node ", name, " does not exist"));
+  if (!node->As<corev1::Node>().status().node_info().kubelet_version().empty()) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("node ", name, " has reported its status: use `kubectl delete node`"));
+  }
+  CommitThenSend(client::Write::Delete(*node), exchange, loop, "{}");
+  return absl::OkStatus();
+}
+
+void WorkerRoutes::CommitThenSend(client::Write write, const ExchangePtr& exchange, Executor* loop,
+                                  std::string json) {
+  std::vector<client::Write> writes;
+  writes.push_back(std::move(write));
+  options_.plane->server().Commit(
+      client::By("kubelet", std::move(writes)), loop,
+      [exchange, json = std::move(json)](const absl::StatusOr<client::WriteResult>& result) {
+        if (!result.ok()) return apiserver::http::SendError(*exchange, result.status());
+        apiserver::http::SendJson(*exchange, 200, json);
+      });
+}
+
+void WorkerRoutes::ListServers(const ExchangePtr& exchange, Executor* loop) {
+  auto published = PublishedServerAddresses(*options_.plane->server().snapshot());
+  if (!http::IsLoopbackHost(exchange->client_address())) {
+    std::erase_if(published, [](const auto& entry) {
+      return http::IsLoopbackHost(client::HostOfAddress(entry.second));
+    });
+  }
+  options_.plane->store().Status([exchange = exchange, loop, published = std::move(published),
+                                  instance = instance_](const store::StoreStatus& status) mutable {
+    client::ServerList list{instance, {}};
+    for (const store::MemberStatus& member : status.members) {
+      const auto found = published.find(store::MemberName(member.note));
+      if (found != published.end()) list.addresses.push_back(found->second);
+    }
+    loop->Post([exchange = std::move(exchange), json = client::ToJson(list)] {
+      apiserver::http::SendJson(*exchange, 200, json);
+    });
+  });
+}
+
+}  // namespace skiff::cluster
