@@ -19,6 +19,7 @@ import time
 import unittest
 
 SKIFF = os.environ.get("SKIFF_BINARY", "build/skiff")
+ON_WORKER = "SKIFF_TEST_ON_WORKER" in os.environ  # The node is a `skiff node` process.
 BUSYBOX = pathlib.Path("/bin/busybox")
 APPLETS = ("cat echo env head id kill ls md5sum mkdir ps rm sh sleep stat stty tar tr tty wc "
            "yes").split()
@@ -110,10 +111,24 @@ class KubectlTest(unittest.TestCase):
                                HOME=cls.directory)
         server = subprocess.Popen(
             [SKIFF, "dev", "--listen", "127.0.0.1:0", "--data-dir", data, "--kubeconfig",
-             cls.environment["KUBECONFIG"]], stdout=subprocess.PIPE)
+             cls.environment["KUBECONFIG"], *(["--nodes", "0"] if ON_WORKER else [])],
+            stdout=subprocess.PIPE)
         cls.addClassCleanup(cls._stop, server)
         if b"ready at" not in server.stdout.readline():
             raise AssertionError("the cluster did not start")
+        if ON_WORKER:
+            cls._join_worker(data)
+
+    @classmethod
+    def _join_worker(cls, server_data):
+        token = subprocess.check_output([SKIFF, "token", "create", "--data-dir", server_data])
+        url = cls.kubectl("config", "view", "-o", "jsonpath={.clusters[0].cluster.server}")[0]
+        worker = subprocess.Popen(
+            [SKIFF, "node", "--server", url, "--token", token, "--name", "node-0", "--stop-pods",
+             "--data-dir", f"{cls.directory}/worker"], stdout=subprocess.PIPE)
+        cls.addClassCleanup(cls._stop, worker)
+        if b"ready" not in worker.stdout.readline():
+            raise AssertionError("the worker did not join")
 
     @staticmethod
     def _stop(server):
