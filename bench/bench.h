@@ -47,6 +47,9 @@ absl::StatusOr<Result> Dns(const Options& options);
 absl::StatusOr<Result> Services(const Options& options);
 absl::StatusOr<Result> Overlay(const Options& options);
 absl::StatusOr<Result> ImagePull(const Options& options);
+absl::StatusOr<Result> WorkerJoin(const Options& options);
+absl::StatusOr<Result> WorkerIdle();
+absl::StatusOr<Result> WorkerMesh();
 absl::StatusOr<Result> SimHour();
 absl::StatusOr<Result> Restore();
 
@@ -65,6 +68,8 @@ class Scratch {
 };
 // Starts a program with its output in `log`; its pid.
 int Spawn(const std::vector<std::string>& argv, const std::string& log);
+// Waits until a spawned program has exited.
+void Wait(int pid);
 // SIGTERM, and waits.
 void End(int pid);
 // From now on SIGINT, SIGTERM and SIGHUP end what was spawned and remove what is scratch before

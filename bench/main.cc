@@ -37,6 +37,10 @@ constexpr Bench kBenches[] = {
     {"services", "connections and endpoint changes with 10,000 Services, beside one", &Services},
     {"overlay", "TCP between pods on two hosts, beside a VXLAN made by hand", &Overlay},
     {"failover", "the leader of three killed, until the next write is acknowledged", &Failover},
+    {"worker-join", "skiff node started until Ready, and until its pod is reached", &WorkerJoin},
+    {"worker-idle", "memory of skiff node without pods", &Always<&WorkerIdle>},
+    {"worker-mesh", "50 workers: from the last join until all pods reach all",
+     &Always<&WorkerMesh>},
     {"sim-hour", "an hour of 3 members and 100 nodes in virtual time", &Always<&SimHour>},
     {"restore", "a cluster of pods brought back to a saved state", &Always<&Restore>},
 };

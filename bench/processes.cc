@@ -96,6 +96,11 @@ int Spawn(const std::vector<std::string>& argv, const std::string& log) {
 void End(int pid) {
   if (pid <= 0) return;
   kill(pid, SIGTERM);
+  Wait(pid);
+}
+
+void Wait(int pid) {
+  if (pid <= 0) return;
   waitpid(pid, nullptr, 0);
   const MutexLock lock(&All().mutex);
   All().children.erase(pid);

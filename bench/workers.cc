@@ -1,0 +1,46 @@
+// Workers in network namespaces: join time, idle memory, and 50 of them. workers.py does the work.
+#include <unistd.h>
+
+#include <fstream>
+#include <sstream>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "bench/bench.h"
+
+namespace skiff::bench {
+namespace {
+
+constexpr int kMeshWorkers = 50;
+constexpr int kIdleSeconds = 10;
+
+absl::StatusOr<Result> MeasureWorkers(const char* name, int count) {
+  if (geteuid() != 0) return absl::PermissionDeniedError("workers with real pods need root");
+  const Scratch scratch;
+  const std::string log = scratch.path() + "/log";
+  Wait(Spawn({"unshare", "--net", "--mount", "/usr/bin/python3", "-B",
+              absl::StrCat(SKIFF_SOURCE_DIR, "/bench/workers.py"),
+              absl::StrCat(SKIFF_BINARY_DIR, "/skiff"), scratch.path(), name, absl::StrCat(count)},
+             log));
+  std::stringstream output;
+  output << std::ifstream(log).rdbuf();
+  Result result;
+  for (std::string line; std::getline(output, line);) {
+    const std::vector<std::string> words = absl::StrSplit(line, ' ');
+    double value = 0;
+    if (words.size() == 2 && absl::SimpleAtod(words[1], &value)) result.figures[words[0]] = value;
+  }
+  if (result.figures.empty()) return absl::InternalError("workers.py failed:\n" + output.str());
+  return result;
+}
+
+}  // namespace
+
+absl::StatusOr<Result> WorkerJoin(const Options& options) {
+  return MeasureWorkers("join", options.rounds);
+}
+absl::StatusOr<Result> WorkerIdle() { return MeasureWorkers("idle", kIdleSeconds); }
+absl::StatusOr<Result> WorkerMesh() { return MeasureWorkers("mesh", kMeshWorkers); }
+
+}  // namespace skiff::bench
