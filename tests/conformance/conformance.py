@@ -1,11 +1,17 @@
 """Kubernetes' own end-to-end tests against `skiff dev` with two nodes of real containers.
 
-    python3 conformance.py DIR              what is to pass; DIR keeps what is built, a gigabyte
+    python3 conformance.py DIR              every conformance spec; DIR keeps what is built
     python3 conformance.py DIR 'StatefulSet.*Conformance'   specs whose whole name matches
+    python3 conformance.py --no-build DIR [SPECS]           with what DIR holds already
 
-Needs root, Go and its module proxy: where they are missing, it says so and ends with 77.
+The Go build needs the module proxy. The specs then run in a network namespace with no route out.
+The last line says how many passed. The exit status is 1 if a spec fails that left_out.txt does not
+explain, and 77 if root, Go or a Debian package is missing. DIR gets ginkgo's JSON reports and
+Skiff's logs.
 """
 
+import argparse
+import json
 import os
 import pathlib
 import re
@@ -19,72 +25,134 @@ import images
 HERE = pathlib.Path(__file__).resolve().parent
 SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", "build/skiff"))
 BUILD = """
+export CGO_ENABLED=0
 go mod tidy
 go test -vet=off -c -o e2e.test .
-go build -o bin/ github.com/onsi/ginkgo/v2/ginkgo
-CGO_ENABLED=0 go build -o bin/ k8s.io/kubernetes/test/images/agnhost \
-  k8s.io/kubernetes/test/images/nonewprivs
+go build -o bin/ github.com/onsi/ginkgo/v2/ginkgo k8s.io/kubernetes/test/images/agnhost \
+  k8s.io/kubernetes/test/images/nonewprivs k8s.io/sample-apiserver
 go list -m -f '{{.Dir}}' k8s.io/kubernetes > source
 """
 AT_ONCE = 8  # Most of a test is waiting.
+SERIAL = r"\[Serial\]"
+
+
+def skip_run(why):
+    print(f"SKIPPED: nothing shows what Kubernetes' own tests make of Skiff: {why}")
+    sys.exit(77)
+
+
+def source_of(kept):
+    return pathlib.Path((kept / "source").read_text(encoding="utf-8").strip())
 
 
 def build(kept):
+    if missing := images.missing_programs():
+        skip_run(f"{', '.join(missing)} not found; apt install {images.PACKAGES}")
     for name in ("go.mod", "conformance_test.go", "tools.go"):
         shutil.copy(HERE / name, kept)
     said = subprocess.run(["sh", "-ec", BUILD], cwd=kept, capture_output=True, text=True,
                           check=False)
     if said.returncode != 0:
-        print(f"SKIPPED: nothing shows what Kubernetes' own tests make of Skiff: "
-              f"{said.stderr.strip()[-500:]}")
-        sys.exit(77)
-    source = pathlib.Path((kept / "source").read_text(encoding="utf-8").strip())
-    images.write_archive(kept / "images.tar", kept / "bin", source / "test/images")
+        skip_run(said.stderr.strip()[-500:])
+    images.write_archive(kept / "images.tar", kept / "bin", source_of(kept) / "test/images")
 
 
 def left_out():
-    """A regular expression of each line of left_out.txt, without its reason."""
+    """Returns the regular expression and the reason of each line of left_out.txt."""
     lines = (HERE / "left_out.txt").read_text(encoding="utf-8").splitlines()
-    return [line.split("  # ")[0] for line in lines if line and not line.startswith("#")]
+    return [line.split("  # ") for line in lines if line and not line.startswith("#")]
 
 
-def run(kept, place, focus, skip, at_once):
-    """Whether those specs pass on a cluster of their own."""
-    data, config = f"{place}/data", f"{place}/kubeconfig"
-    subprocess.run([SKIFF, "image", "load", "--data-dir", data, kept / "images.tar"],
-                   stdout=subprocess.DEVNULL, check=True)
-    with open(f"{place}/log", "wb") as log, subprocess.Popen(
-            [SKIFF, "dev", "--nodes", "2", "--data-dir", data, "--listen", "127.0.0.1:0",
-             "--kubeconfig", config], stdout=subprocess.PIPE, stderr=log, text=True) as cluster:
-        try:
-            if not cluster.stdout.readline().startswith("ready"):
-                sys.exit(pathlib.Path(f"{place}/log").read_text(encoding="utf-8"))
-            return subprocess.run(
-                ["bin/ginkgo", f"--procs={at_once}", "--no-color", "--silence-skips",
-                 "--timeout=2h", f"--focus={focus}", f"--skip={'|'.join(skip) or '^$'}",
-                 "./e2e.test", "--", f"--kubeconfig={config}", "--provider=skeleton",
-                 "--allowed-not-ready-nodes=-1", "--disable-log-dump",
-                 "--dump-logs-on-failure=false"], cwd=kept, check=False).returncode == 0
-        finally:
-            cluster.terminate()
+def ginkgo(kept, report, options, suite_options=()):
+    """Returns the state of each spec that was selected, by its whole name."""
+    report.unlink(missing_ok=True)
+    subprocess.run(
+        ["bin/ginkgo", "--no-color", "--silence-skips", "--timeout=4h", *options,
+         f"--output-dir={kept}", f"--json-report={report.name}", "./e2e.test", "--",
+         "--provider=skeleton", *suite_options], cwd=kept, check=False,
+        stdout=subprocess.DEVNULL if "--dry-run" in options else None)
+    if not report.exists():
+        sys.exit(f"ginkgo wrote no report {report}")
+    specs = json.loads(report.read_text(encoding="utf-8"))[0]["SpecReports"] or []
+    return {" ".join([*(spec["ContainerHierarchyTexts"] or []), spec["LeafNodeText"]]):
+            spec["State"] for spec in specs if spec["LeafNodeType"] == "It" and
+            (spec["State"] != "skipped" or "Failure" in spec)}
 
 
-def main(kept, focus=None):
-    kept = pathlib.Path(kept).resolve()
-    kept.mkdir(parents=True, exist_ok=True)
-    build(kept)
-    if focus is not None:
-        rounds = [(focus, [], 1 if re.search("Serial", focus) else AT_ONCE)]
-    else:
-        skip = left_out()
-        rounds = [(r"\[Conformance\]", [*skip, r"\[Serial\]"], AT_ONCE),
-                  (r"\[Serial\].*\[Conformance\]", skip, 1)]
-    passed = []
-    for one in rounds:
-        with tempfile.TemporaryDirectory(prefix="skiff-conformance-") as place:
-            passed.append(run(kept, place, *one))
-    sys.exit(not all(passed))
+def run(kept, name, options):
+    """Runs specs on a cluster of their own, and returns their states."""
+    log_path = kept / f"{name}.log"
+    with tempfile.TemporaryDirectory(prefix="skiff-conformance-") as place:
+        data, config = f"{place}/data", f"{place}/kubeconfig"
+        subprocess.run([SKIFF, "image", "load", "--data-dir", data, kept / "images.tar"],
+                       stdout=subprocess.DEVNULL, check=True)
+        with open(log_path, "wb") as log, subprocess.Popen(
+                [SKIFF, "dev", "--nodes", "2", "--data-dir", data, "--listen", "127.0.0.1:0",
+                 "--kubeconfig", config], stdout=subprocess.PIPE, stderr=log, text=True) as cluster:
+            try:
+                if not cluster.stdout.readline().startswith("ready"):
+                    sys.exit(log_path.read_text(encoding="utf-8"))
+                return ginkgo(kept, kept / f"{name}.json", options,
+                              [f"--kubeconfig={config}", "--allowed-not-ready-nodes=-1",
+                               "--disable-log-dump", "--dump-logs-on-failure=false"])
+            finally:
+                cluster.terminate()
+
+
+def summarize(wanted, states, total):
+    """Prints the result, and returns whether left_out.txt explains every spec that did not pass."""
+    unexplained = total - len(wanted)
+    if unexplained:
+        print(f"FAILED: {unexplained} specs are not built in; see conformance_test.go")
+    for name in sorted(wanted):
+        state = states.get(name, "not run")
+        reason = next((why for pattern, why in left_out() if re.search(pattern, name)), None)
+        if state == "passed":
+            if reason:
+                print(f"passed, although left_out.txt lists it: {name}")
+        elif reason:
+            print(f"{state}, as expected: {name}\n  {reason}")
+        else:
+            print(f"FAILED ({state}): {name}")
+            unexplained += 1
+    print(f"{sum(states.get(name) == 'passed' for name in wanted)} of {total} specs passed")
+    return unexplained == 0
+
+
+def run_all(kept, focus):
+    selection = [f"--focus={focus}" if focus else r"--focus=\[Conformance\]"]
+    wanted = ginkgo(kept, kept / "selected.json", ["--dry-run", *selection])
+    if not wanted:
+        sys.exit(f"no spec matches {focus}")
+    serial = [name for name in wanted if re.search(SERIAL, name)]
+    states = {}
+    if len(serial) < len(wanted):
+        states |= run(kept, "parallel", [f"--procs={AT_ONCE}", *selection, f"--skip={SERIAL}"])
+    if serial:
+        states |= run(kept, "serial", [*selection, "--label-filter=Serial"])
+    listed = source_of(kept) / "test/conformance/testdata/conformance.yaml"
+    total = len(wanted) if focus else listed.read_text(encoding="utf-8").count("- testname:")
+    return summarize(wanted, states, total)
+
+
+def main():
+    parser = argparse.ArgumentParser(usage=__doc__)
+    parser.add_argument("--no-build", action="store_true")
+    parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("directory", type=pathlib.Path)
+    parser.add_argument("focus", nargs="?")
+    arguments = parser.parse_args()
+    kept = arguments.directory.resolve()
+    if arguments.isolated:
+        sys.exit(not run_all(kept, arguments.focus))
+    if os.geteuid() != 0:
+        skip_run("real containers need root")
+    if not arguments.no_build:
+        kept.mkdir(parents=True, exist_ok=True)
+        build(kept)
+    os.execvp("sh", ["sh", HERE.parent / "isolated.sh", sys.executable, "-B", __file__,
+                     "--isolated", *sys.argv[1:]])
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

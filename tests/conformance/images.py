@@ -1,10 +1,11 @@
-"""The images that Kubernetes' end-to-end tests ask for, without a registry: busybox, and the tests'
-own programs, built of their source."""
+"""The images that Kubernetes' end-to-end tests ask for, without a registry: busybox, programs
+from the host's Debian packages, and the tests' own programs, built of their source."""
 
 import hashlib
 import io
 import json
 import pathlib
+import re
 import subprocess
 import tarfile
 
@@ -22,9 +23,17 @@ nobody:x:65534:
 user-defined-in-image:x:1000:
 group-defined-in-image:x:50000:user-defined-in-image
 """
-# What the tests call by names that busybox does not have.
-BASH = '#!/bin/sh\nexec /bin/sh "$@"\n'
-CURL = '#!/bin/sh\nfor url; do :; done\nexec wget -q -O - "$url"\n'
+# Name in the image -> the host's program. Bash is also `sh`, because busybox's shell drops
+# variables with unusual names, and prefers its own applets to these programs.
+TOOLS = {"bash": "/bin/bash", "curl": "/usr/bin/curl", "dig": "/usr/bin/dig",
+         "getent": "/usr/bin/getent", "nc": "/bin/nc.openbsd", "nslookup": "/usr/bin/nslookup"}
+ETCD = "/usr/bin/etcd"
+PACKAGES = "busybox-static bind9-dnsutils curl netcat-openbsd etcd-server"
+
+
+def missing_programs():
+    return [str(path) for path in (BUSYBOX, ETCD, *TOOLS.values())
+            if not pathlib.Path(path).exists()]
 
 
 def _add(archive, name, data=b"", **facts):
@@ -48,14 +57,27 @@ def _layer(files, links=None, folders=None):
     return out.getvalue()
 
 
+def _with_libraries(programs):
+    """Returns the files of a layer: `programs` (path in the image -> path on the host), and the
+    shared libraries that they load."""
+    paths = dict(programs)
+    for program in programs.values():
+        listed = subprocess.run(["ldd", program], capture_output=True, text=True, check=False)
+        paths.update({path[1:]: path for path in re.findall(r"(/\S+) \(0x", listed.stdout)})
+    return {name: (pathlib.Path(path).read_bytes(), 0o755) for name, path in paths.items()}
+
+
 def _shell():
     applets = subprocess.run([BUSYBOX, "--list"], capture_output=True, text=True,
                              check=True).stdout.split()
-    own = {"busybox": BUSYBOX.read_bytes(), "bash": BASH, "curl": CURL}
-    files = {f"bin/{name}": (data, 0o755) for name, data in own.items()}
+    own = {"busybox": BUSYBOX, **TOOLS}
+    files = _with_libraries({f"bin/{name}": path for name, path in own.items()})
+    files["etc/nsswitch.conf"] = ("hosts: files dns\n", 0o644)
     files["etc/passwd"], files["etc/group"] = (USERS, 0o644), (GROUPS, 0o644)
     links = {f"bin/{name}": "busybox" for name in applets if name not in own}
-    return _layer(files, links, FOLDERS)
+    parents = {str(parent): 0o755 for name in sorted(files)
+               for parent in reversed(pathlib.PurePath(name).parents[:-1])}
+    return _layer(files, {**links, "bin/sh": "bash"}, {**parents, **FOLDERS})
 
 
 def _images(programs, source):
@@ -77,11 +99,15 @@ def _images(programs, source):
         yield name, [shell], {"Cmd": ["sh"]}
     yield "nonroot:1.4", [shell], {"Entrypoint": ["id"], "User": "1234"}
     yield "nonewprivs:1.3", [shell, setuid], {"Entrypoint": ["/nonewprivs"]}
+    server = _layer({"sample-apiserver": ((programs / "sample-apiserver").read_bytes(), 0o755)})
+    yield "sample-apiserver:1.29.2", [shell, server], {"Entrypoint": ["/sample-apiserver"]}
+    etcd = _layer(_with_libraries({"usr/local/bin/etcd": ETCD}))
+    yield "/etcd:3.6.6-0", [shell, etcd], {"Cmd": ["/usr/local/bin/etcd"]}
     yield "/pause:3.10.1", [shell, agnhost], {"Entrypoint": ["/agnhost", "pause"]}
 
 
 def write_archive(path, programs, source):
-    """As `docker save` writes it. `programs`: where agnhost and nonewprivs are; `source`: the
+    """As `docker save` writes it. `programs`: where the Go programs are; `source`: the
     tests' own folder of images."""
     manifest, there = [], set()
     with tarfile.open(path, "w") as archive:
