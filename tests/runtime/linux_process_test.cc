@@ -28,6 +28,11 @@ TEST_CASE("PlainProgramsRunAsAnOrdinaryUser") {
   spec.uid = 1000;
   CHECK(machine.Run(spec).exit_code == 3);
   CHECK(machine.Log("chosen") == "1000\n");
+  // An image is ignored, so the host's setuid programs must stay without effect then too.
+  spec = Program("grep NoNewPrivs /proc/self/status", "imaged");
+  spec.image = "ignored:1";
+  CHECK(machine.Run(spec).exit_code == 0);
+  CHECK(machine.Log("imaged") == "NoNewPrivs:\t1\n");
   spec = Program("true", "nothing");
   spec.command.clear();
   CHECK(absl::IsFailedPrecondition(machine.runtime().StartContainer("pod-1", spec).status()));

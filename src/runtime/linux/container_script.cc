@@ -191,9 +191,7 @@ absl::Status AddRights(const ContainerSpec& container, const User& user, uint64_
         "\": profiles from files of the node are not supported: use type RuntimeDefault, or "
         "Unconfined"));
   }
-  // Among the machine's own programs there are some that would make root of anybody.
-  const bool of_machine = container.image.empty();
-  if (!container.allow_privilege_escalation || of_machine) script->Step({"nonewprivs"});
+  if (!container.allow_privilege_escalation) script->Step({"nonewprivs"});
   if (!container.seccomp_unconfined && !container.privileged) {
     SKIFF_ASSIGN_OR_RETURN(const auto filter, filters->For(mask));
     script->Step({"seccomp", *filter});

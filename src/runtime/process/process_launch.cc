@@ -95,7 +95,7 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
   user.gid = gid;
   user.groups = container.supplemental_groups;
   launch.user = user;
-  if (uid == 0) program.Step({"nonewprivs"});
+  program.Step({"nonewprivs"});  // The host has setuid programs.
   SKIFF_RETURN_IF_ERROR(AddRights(container, user, mask, place.filters, &program));
   std::vector<std::pair<std::string, std::string>> env = {{"PATH", kPath}, {"HOME", work}};
   if (container.tty) env.emplace_back("TERM", "xterm");
