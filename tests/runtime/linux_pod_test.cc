@@ -233,7 +233,7 @@ TEST_CASE("DescriptorsOfTheManagerStayItsOwn") {
 
 TEST_CASE("HostCheckNamesEachNeed") {
   const std::vector<CheckResult> results = CheckHost();
-  CHECK(results.size() >= 17);
+  CHECK(results.size() >= 16);  // The checks of nftables and VXLAN are the network module's.
   for (const CheckResult& result : results) {
     INFO(result.name << ": " << result.detail);
     CHECK(!result.name.empty());
