@@ -478,13 +478,14 @@ SKIFF_API void skiff_options_set_permute_order(skiff_options* options, int permu
  * certificate-controller, clusterrole-aggregation-controller, cronjob-controller,
  * customresourcedefinition-controller, daemonset-controller, deployment-controller,
  * disruption-controller, endpoints-controller, endpointslice-controller,
- * endpointslice-mirroring-controller, event-ttl, garbage-collector, job-controller,
- * namespace-controller, node-controller, persistentvolume-protection-controller,
- * persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,
- * replication-controller, resourcequota-controller, root-ca-certificate-publisher-controller,
- * service-cidr-controller, service-ip-address-controller, serviceaccount-controller,
- * serviceaccount-token-controller, statefulset-controller, system-objects-controller,
- * volumeattributesclass-protection-controller. NULL or "": all run. */
+ * endpointslice-mirroring-controller, ephemeral-volume-controller, event-ttl, garbage-collector,
+ * job-controller, local-path-provisioner, local-path-reclaim-controller, namespace-controller,
+ * node-controller, node-ipam-controller, persistentvolume-binder-controller,
+ * persistentvolume-protection-controller, persistentvolumeclaim-protection-controller,
+ * pod-garbage-collector, replicaset-controller, replication-controller, resourcequota-controller,
+ * root-ca-certificate-publisher-controller, service-cidr-controller, service-ip-address-controller,
+ * serviceaccount-controller, serviceaccount-token-controller, statefulset-controller,
+ * system-objects-controller, volumeattributesclass-protection-controller. NULL or "": all run. */
 SKIFF_API void skiff_options_set_controllers_off(skiff_options* options, const char* names);
 
 /* The seed of a virtual clock; 0 for a real one, or NULL. Does not block. */
