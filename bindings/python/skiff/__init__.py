@@ -8,6 +8,7 @@
 """
 from . import errors as errors
 from ._library import lib as _lib
+from .client import Client, Job
 from .cluster import Cluster, ContainerResult, JobResult, check_host
 from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
@@ -15,6 +16,7 @@ from .extend import (AdmissionHook, CannotStart, Container, Controller, Controll
 from .harness import SavedCluster
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
+from .results import JobOutput
 from .streams import Event, LogStream, Watch
 from .worker import Worker, create_join_token
 
@@ -24,6 +26,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Review", "Runtime", "SavedCluster", "UserObjects", "Watch", "admission",
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Worker", "create_join_token",
+           "Client", "Job", "JobOutput",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",

@@ -3,11 +3,15 @@ from __future__ import annotations
 
 import codecs
 import json
-from typing import Any, Dict, Iterable, Union
+import os
+from typing import Any, Dict, Iterable, Sequence, Union
 
 from . import errors
+from ._manifests import Model, from_model, is_model, read_file
 
-Manifest = Union[str, bytes, Dict[str, Any], Iterable[Dict[str, Any]]]
+Manifest = Union[str, bytes, os.PathLike[str], Dict[str, Any], Model,
+                 Iterable[Union[Dict[str, Any], Model]]]
+Manifests = Union[Manifest, Sequence[Union[str, os.PathLike[str]]]]
 
 
 def text(value: str | bytes | None) -> bytes | None:
@@ -31,13 +35,17 @@ def _from_utf16(value: bytes) -> str:
 
 
 def manifest(value: Manifest) -> bytes | None:
+    if isinstance(value, os.PathLike):
+        value = read_file(value)
+    elif is_model(value):
+        value = from_model(value)
     if isinstance(value, bytes) and value.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         value = _from_utf16(value)
     if value is None or isinstance(value, (str, bytes)):
         return text(value)
     if not isinstance(value, dict):
         value = {"apiVersion": "v1", "kind": "List", "items": list(value)}
-    return json.dumps(value, allow_nan=False).encode()
+    return json.dumps(value, allow_nan=False, default=from_model).encode()
 
 
 def number(value: float, bits: int) -> int:

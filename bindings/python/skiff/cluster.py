@@ -4,69 +4,21 @@ from __future__ import annotations
 import ctypes
 import json
 import os
-import time
 import warnings
 import weakref
-from dataclasses import dataclass, field
-from typing import Any, Callable, Iterable, Iterator, List, TypeVar
+from typing import Any, Iterable, List
 
 from . import errors, extend
-from ._arguments import Manifest
 from ._arguments import number as _number
 from ._arguments import text as _text
-from ._library import Deadline, Handle, lib, run_apart, take
-from .harness import Harness, set_options
+from ._embedded import Embedded
+from ._library import Handle, lib, run_apart, take
+from .harness import set_options
 from .members import Member, Members, set_member
 from .objects import UserObjects
+from .results import ContainerResult as ContainerResult
+from .results import JobResult as JobResult
 from .streams import LogStream, Watch
-
-T = TypeVar("T")
-_RESUMES = 20  # How often a log stream is taken up again without a byte in between.
-
-
-@dataclass
-class ContainerResult:
-    pod: str
-    container: str
-    exit_code: int
-    reason: str
-    message: str
-
-
-@dataclass
-class JobResult:
-    """How a job ended: both ends are results."""
-
-    name: str
-    succeeded: bool
-    reason: str
-    message: str
-    containers: List[ContainerResult] = field(default_factory=list)
-
-
-def _field_value(name: str) -> str:
-    return "".join("\\" + c if c in "\\,=" else c for c in name)
-
-
-def _ended(job: dict[str, Any]) -> Any:
-    """The condition that says that a job is over."""
-    for condition in job.get("status", {}).get("conditions", []):
-        if condition["type"] in ("Complete", "Failed") and condition["status"] == "True":
-            return condition
-    return None
-
-
-def _started(pod: dict[str, Any], container: str | None) -> bool:
-    """Whether a container has, or ever had, something to say."""
-    status = pod.get("status", {})
-    if status.get("phase") in ("Succeeded", "Failed"):
-        return True
-    for one in status.get("containerStatuses", []) + status.get("initContainerStatuses", []):
-        if container in (None, "", one["name"]):
-            states = {**one.get("lastState", {}), **one.get("state", {})}
-            if "running" in states or "terminated" in states:
-                return True
-    return False
 
 
 def check_host() -> list[dict[str, Any]]:
@@ -91,7 +43,7 @@ def _abandon(handle: Handle, callbacks: List[Any]) -> None:
         close()
 
 
-class Cluster(Members, Harness):
+class Cluster(Members, Embedded):
     """Opens a cluster; use it in a with statement, or close() it.
 
     data_dir: where everything is kept; None: in memory.  nodes: how many.  runtime: "linux",
@@ -164,6 +116,7 @@ class Cluster(Members, Harness):
         self._abandoned = weakref.finalize(self, _abandon, self._handle, callbacks)
         self._callbacks = callbacks
         self._clock = clock
+        self._runtime = runtime
 
     def __enter__(self) -> "Cluster":
         return self
@@ -207,36 +160,6 @@ class Cluster(Members, Harness):
         self._call(lib.skiff_cluster_as, _text(name), _text(",".join(groups)), ctypes.byref(out))
         return UserObjects(out)
 
-    def wait(self, kind: str, name: str, condition: str, namespace: str = "default",
-             timeout: float | None = None) -> None:
-        """Until "condition=Ready", "create", "delete" or "jsonpath={.status.phase}=Running"."""
-
-        def look() -> None:
-            self._call(lib.skiff_wait, _text(kind), _text(namespace), _text(name),
-                       _text(condition), 0)
-
-        self._until(look, kind, name, namespace, timeout)
-
-    def _until(self, look: Callable[[], T], kind: str, name: str, namespace: str,
-               timeout: float | None) -> T:
-        """Calls `look` at each change of an object until it no longer raises TimeoutError."""
-        deadline = Deadline(timeout)
-        try:
-            return look()
-        except errors.TimeoutError:
-            if deadline.passed():
-                raise
-        fields = f"metadata.name={_field_value(name)}"
-        with self.watch(kind, namespace or "default", fields=fields) as watch:
-            while True:
-                try:
-                    return look()
-                except errors.TimeoutError:
-                    if watch.next(deadline.left()) is None:
-                        raise
-                while watch.next(0) is not None:
-                    pass
-
     def watch(self, kind: str, namespace: str | None = None, labels: str | None = None,
               fields: str | None = None) -> Watch:
         """Events of what the selectors choose, beginning with ADDED for what is there."""
@@ -245,9 +168,7 @@ class Cluster(Members, Harness):
                    _text(fields), ctypes.byref(out))
         return Watch(self, out)
 
-    def logs(self, pod: str, container: str | None = None, namespace: str = "default",
-             offset: int = 0) -> bytes:
-        """What a container has written so far, from byte `offset` on."""
+    def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes:
         out, size = ctypes.c_void_p(), ctypes.c_size_t()
         self._call(lib.skiff_logs, _text(namespace), _text(pod), _text(container),
                    _number(offset, 64), ctypes.byref(out), ctypes.byref(size))
@@ -260,110 +181,3 @@ class Cluster(Members, Harness):
         self._call(lib.skiff_logs_open, _text(namespace), _text(pod), _text(container),
                    _number(offset, 64), ctypes.byref(out))
         return LogStream(self, out)
-
-    def follow_logs(self, pod: str, container: str | None = None, namespace: str = "default",
-                    offset: int = 0, start_timeout: float | None = 60) -> Iterator[bytes]:
-        """The output as it grows, until the container ends. A stream that breaks is taken up at the
-        byte where it broke. A container that has not started is given `start_timeout` seconds; the
-        error then says what it waits for."""
-        self._await_start(pod, container, namespace, Deadline(start_timeout))
-        failures = 0
-        while True:
-            try:
-                with self.open_logs(pod, container, namespace, offset) as stream:
-                    while piece := stream.next():
-                        failures = 0
-                        offset += len(piece)
-                        yield piece
-                    return
-            except errors.UnavailableError:
-                failures += 1
-                if not self._handle.is_open or failures > _RESUMES:
-                    raise
-                time.sleep(0.05 * failures)
-
-    def _await_start(self, pod: str, container: str | None, namespace: str,
-                     deadline: Deadline) -> None:
-        if _started(self.get("pods", pod, namespace), container):
-            return
-        fields = f"metadata.name={_field_value(pod)}"
-        with self.watch("pods", namespace or "default", fields=fields) as watch:
-            while event := watch.next(deadline.left()):
-                if event.type == "DELETED" or _started(event.object, container):
-                    return
-
-    def wait_job(self, name: str, namespace: str = "default",
-                 timeout: float | None = None) -> JobResult:
-        """Waits until the job has completed or failed; either is a result."""
-        return self._until(lambda: self._job_result(name, namespace), "jobs.batch", name,
-                           namespace, timeout)
-
-    def _job_result(self, name: str, namespace: str) -> JobResult:
-        """TimeoutError if it has not ended."""
-        found = self._ask(lib.skiff_wait_job, _text(namespace), _text(name), 0)
-        containers = [ContainerResult(c["pod"], c["container"], c["exitCode"], c["reason"],
-                                      c["message"]) for c in found["containers"]]
-        return JobResult(name, found["succeeded"], found["reason"], found["message"], containers)
-
-    def wait_jobs(self, names: Iterable[str], namespace: str = "default",
-                  timeout: float | None = None) -> Iterator[JobResult]:
-        """The results of many jobs, as they end. `timeout` is for all of them together, and counts
-        from this call; the loop may be left at any time. NotFoundError for one that is not
-        there."""
-        return self._wait_jobs(dict.fromkeys(names), namespace, Deadline(timeout))
-
-    def _wait_jobs(self, pending: dict[str, None], namespace: str,
-                   deadline: Deadline) -> Iterator[JobResult]:
-        if not pending:
-            return
-        with self.watch("jobs.batch", namespace or "default") as watch:
-            for name in list(pending):
-                try:
-                    result = self._job_result(name, namespace)
-                except errors.TimeoutError:
-                    continue
-                del pending[name]
-                yield result
-            yield from self._job_ends(watch, pending, namespace or "default", deadline)
-
-    def _job_ends(self, watch: Watch, pending: dict[str, None], namespace: str,
-                  deadline: Deadline) -> Iterator[JobResult]:
-        """The results of the jobs, as the watch tells of their ends."""
-        while pending:
-            event = watch.next(deadline.left())
-            if event is None:
-                shown = ", ".join(list(pending)[:5]) + (", …" if len(pending) > 5 else "")
-                raise errors.TimeoutError(
-                    f"timed out waiting for {len(pending)} jobs to complete or fail: {shown}")
-            meta, end = event.object["metadata"], _ended(event.object)
-            name = meta["name"]
-            if name not in pending or meta["namespace"] != namespace:
-                continue
-            if end is None and event.type != "DELETED":
-                continue
-            try:
-                result = self._job_result(name, namespace)
-            except errors.NotFoundError:
-                if end is None:
-                    raise
-                # It ended and was removed since; its pods with it.
-                result = JobResult(name, end["type"] == "Complete", end.get("reason", ""),
-                                   end.get("message", ""))
-            except errors.TimeoutError:
-                continue  # Another of its name has taken its place.
-            del pending[name]
-            yield result
-
-    def run_job(self, manifest: Manifest, namespace: str = "default",
-                timeout: float | None = None) -> JobResult:
-        """Creates a job and waits for its end. The job stays, with its pods and their logs."""
-        deadline = Deadline(timeout)
-        meta = manifest.get("metadata", {}) if isinstance(manifest, dict) else None
-        scope = None if meta is None else meta.get("namespace") or namespace or "default"
-        name = (meta or {}).get("name")
-        fields = f"metadata.name={_field_value(name)}" if isinstance(name, str) else None
-        # The watch comes first: a job may end, and be removed, before anybody could ask for it.
-        with self.watch("jobs.batch", scope, fields=fields) as watch:
-            created = self.create(manifest, namespace)["metadata"]
-            return next(self._job_ends(watch, {created["name"]: None}, created["namespace"],
-                                       deadline))

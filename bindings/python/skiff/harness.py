@@ -53,8 +53,8 @@ class Harness(Objects):
     """The part of Cluster that test harnesses use.
 
     On a virtual clock (clock="virtual", with runtime="fake") time stands still but in advance,
-    settle and assert_idle, and the same calls with the same seed give the same history. Time-outs
-    of wait and wait_job are of real time all the same.
+    settle, assert_idle, run_job and the waits of a Job handle, and the same calls with the same
+    seed give the same history. Time-outs of wait and wait_job are of real time all the same.
     """
 
     _clock: str

@@ -1,0 +1,119 @@
+"""The operations that the Job logic needs from a cluster, embedded or remote."""
+from __future__ import annotations
+
+import builtins
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+
+from . import errors
+
+if TYPE_CHECKING:
+    from ._arguments import Manifest
+    from .streams import Event
+
+T_co = TypeVar("T_co", covariant=True)
+Object = dict[str, Any]
+
+
+class Stream(Protocol[T_co]):
+    """A watch or a log stream. `fileno()` becomes readable after `next(0)` has returned None."""
+
+    def next(self, timeout: float | None = None) -> T_co | None: ...
+    def fileno(self) -> int: ...
+    def close(self) -> None: ...
+    def __enter__(self) -> object: ...
+    def __exit__(self, *_: object) -> None: ...
+
+
+class Backend(ABC):
+    """Each method blocks for one request at most. Any thread may call."""
+
+    namespace = "default"  # Used by calls that name no namespace.
+
+    @abstractmethod
+    def get(self, kind: str, name: str, namespace: str = "") -> Object: ...
+
+    @abstractmethod
+    def list(self, kind: str, namespace: str | None = None, labels: str | None = None,
+             fields: str | None = None) -> builtins.list[Object]: ...
+
+    @abstractmethod
+    def create(self, manifest: Manifest, namespace: str = "") -> Object: ...
+
+    @abstractmethod
+    def patch(self, kind: str, name: str, patch: Object, namespace: str = "") -> Object: ...
+
+    @abstractmethod
+    def watch(self, kind: str, namespace: str | None = None, labels: str | None = None,
+              fields: str | None = None) -> Stream[Event]: ...
+
+    @abstractmethod
+    def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
+                  offset: int = 0) -> Stream[bytes]: ...
+
+    @abstractmethod
+    def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes: ...
+
+    @abstractmethod
+    def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
+        """Raises TimeoutError unless the condition of `wait` holds now."""
+
+    @abstractmethod
+    def _is_open(self) -> bool: ...
+
+    def _normalize(self, manifest: Manifest) -> Manifest:
+        """Returns the manifest of one object as `create` will send it."""
+        return manifest
+
+    def _simulates_pods(self) -> bool:
+        """Returns whether pods without a runtime class are known to be simulated."""
+        return False
+
+    def _virtual_seed(self) -> int | None:
+        """Returns the seed of the virtual clock, or None on a real clock."""
+        return None
+
+    def _advance(self, seconds: float) -> None:
+        raise errors.ConflictError("cannot advance the clock: the cluster has a real clock")
+
+
+def name_selector(name: str, field: str = "metadata.name") -> str:
+    return field + "=" + "".join("\\" + c if c in "\\,=" else c for c in name)
+
+
+def pod_selector(owner: Object) -> str | None:
+    """Returns the label selector for the pods of a workload or Service, if it has one."""
+    selector = owner.get("spec", {}).get("selector")
+    if not selector or not isinstance(selector, dict):
+        return None
+    if "matchLabels" not in selector and "matchExpressions" not in selector:
+        selector = {"matchLabels": selector}
+    terms = [f"{key}={value}" for key, value in selector.get("matchLabels", {}).items()]
+    for term in selector.get("matchExpressions", []):
+        key, operator = term["key"], term["operator"]
+        if operator in ("In", "NotIn"):
+            terms.append(f"{key} {operator.lower()} ({','.join(term['values'])})")
+        else:
+            terms.append(key if operator == "Exists" else f"!{key}")
+    return ",".join(terms) or None
+
+
+def pods_of(backend: Backend, owner: Object) -> list[Object]:
+    """Returns the pods that a workload selects, oldest first."""
+    selector = pod_selector(owner)
+    if selector is None:
+        return []
+    pods = backend.list("pods", owner["metadata"].get("namespace"), selector)
+    return sorted(pods, key=lambda pod: pod["metadata"]["creationTimestamp"])
+
+
+def container_statuses(pod: Object) -> list[Object]:
+    status = pod.get("status", {})
+    return [*status.get("initContainerStatuses", []), *status.get("containerStatuses", [])]
+
+
+def failure(cls: type[errors.SkiffError], code: int, reason: str,
+            message: str) -> errors.SkiffError:
+    """Returns an exception with the Status object that an API server would send."""
+    return cls(message, {"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": code,
+                         "reason": reason, "message": message})

@@ -1,0 +1,58 @@
+"""Lets one implementation serve blocking callers and asyncio.
+
+The Job logic is written as coroutines that wait only through an `IO`. The methods of this blocking
+`IO` never suspend, so `complete` and `iterate` run such coroutines without an event loop.
+"""
+from __future__ import annotations
+
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from typing import Any, TypeVar, cast
+
+from ._backend import Stream
+
+T = TypeVar("T")
+
+
+class IO:
+    """Waits by blocking the calling thread."""
+
+    async def call(self, function: Callable[..., T], *arguments: Any) -> T:
+        """Calls a function that blocks briefly."""
+        return function(*arguments)
+
+    async def open(self, function: Callable[..., Stream[T]], *arguments: Any) -> Stream[T]:
+        """Calls a function that opens a stream."""
+        return function(*arguments)
+
+    async def next(self, stream: Stream[T], timeout: float | None) -> T | None:
+        return stream.next() if timeout is None else stream.next(timeout)
+
+    async def sleep(self, seconds: float) -> None:
+        _sleep(seconds)
+
+
+def _sleep(seconds: float) -> None:
+    time.sleep(seconds)
+
+
+def complete(work: Awaitable[T]) -> T:
+    """Runs a coroutine that uses the blocking IO, and returns its result."""
+    try:
+        next(work.__await__())
+    except StopIteration as stop:
+        return cast(T, stop.value)
+    raise AssertionError("a coroutine on the blocking IO was suspended")
+
+
+def iterate(items: AsyncGenerator[T, None]) -> Iterator[T]:
+    """Iterates over an asynchronous generator that uses the blocking IO."""
+    try:
+        while True:
+            try:
+                item = complete(items.__anext__())
+            except StopAsyncIteration:
+                return
+            yield item
+    finally:
+        complete(items.aclose())

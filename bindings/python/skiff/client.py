@@ -1,0 +1,159 @@
+"""The blocking calls that an embedded Cluster and a Connection have in common."""
+from __future__ import annotations
+
+import builtins
+from abc import abstractmethod
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from . import errors
+from ._arguments import Manifest, Manifests
+from ._backend import Backend, Object
+from ._io import IO, complete, iterate
+from ._library import Deadline
+from ._manifests import files_of, job_manifest, read_file
+from ._operations import Operations
+from .results import JobOutput, JobResult
+
+
+class Job:
+    """A handle to a Job, from `run` or `job`. It holds only the name, so any thread or process can
+    have a handle to the same Job. On a virtual clock, wait, result and cancel let time pass."""
+
+    def __init__(self, operations: Operations, name: str, namespace: str) -> None:
+        self._operations = operations
+        self.name = name
+        self.namespace = namespace
+
+    def __repr__(self) -> str:
+        return f"<skiff.Job {self.namespace}/{self.name}>"
+
+    def poll(self) -> JobResult | None:
+        """Returns the result, or None if the Job has not ended."""
+        return complete(self._operations.poll_job(self.name, self.namespace))[1]
+
+    def wait(self, timeout: float | None = None) -> JobResult:
+        """Waits for the Job to end. After a TimeoutError the Job continues."""
+        return complete(self._operations.finish_job(self.name, self.namespace, Deadline(timeout)))
+
+    def result(self, timeout: float | None = None) -> JobOutput:
+        """As wait, and also reads the log of the last container."""
+        return complete(self._operations.job_output(self.name, self.namespace, Deadline(timeout)))
+
+    def cancel(self, timeout: float | None = None) -> JobResult:
+        """Stops the Job's pods and waits until they have ended. The result has the reason
+        "Cancelled", unless the Job had already ended."""
+        return complete(self._operations.cancel_job(self.name, self.namespace, Deadline(timeout)))
+
+    def logs(self, container: str | None = None, offset: int = 0) -> bytes:
+        """Returns the log of the newest pod that has started; b"" if there is none."""
+        return complete(self._operations.job_logs(self.name, container, self.namespace, offset))
+
+    def follow_logs(self, container: str | None = None, offset: int = 0,
+                    start_timeout: float | None = None) -> Iterator[bytes]:
+        """Waits for a pod to start, and yields its log until the container ends."""
+        return iterate(self._operations.follow_logs(f"jobs.batch/{self.name}", container,
+                                                    self.namespace, offset, start_timeout))
+
+
+class Client(Backend):
+    """The type of both Cluster and Connection. Timeouts are in seconds, and None means no limit.
+    An empty namespace stands for `self.namespace`."""
+
+    @property
+    def _operations(self) -> Operations:
+        return Operations(self, IO())
+
+    @abstractmethod
+    def close(self) -> None: ...
+
+    @abstractmethod
+    def update(self, manifest: Manifest, namespace: str = "") -> Object: ...
+
+    @abstractmethod
+    def update_status(self, manifest: Manifest, namespace: str = "") -> Object: ...
+
+    @abstractmethod
+    def delete(self, kind: str, name: str, namespace: str = "",
+               grace: float | None = None) -> None: ...
+
+    @abstractmethod
+    def _apply(self, manifest: Manifest, namespace: str) -> builtins.list[dict[str, str]]: ...
+
+    @abstractmethod
+    def _scale(self, kind: str, name: str, replicas: int, namespace: str) -> None: ...
+
+    def apply(self, manifest: Manifests, namespace: str = "") -> builtins.list[dict[str, str]]:
+        """As `kubectl apply`. Takes YAML or JSON text, dicts, model objects of the `kubernetes`
+        package, or the paths of files and directories. A str is a path if it is one line that ends
+        in .yaml, .yml or .json. Returns the kind, namespace, name and outcome of each object."""
+        files = files_of(manifest)
+        if files is None:
+            return self._apply(manifest, namespace)  # type: ignore[arg-type]
+        applied = []
+        for file, text in [(file, read_file(file)) for file in files]:
+            try:
+                applied += self._apply(text, namespace)
+            except errors.SkiffError as error:
+                raise type(error)(f"{file}: {error}", error.status) from None
+        return applied
+
+    def scale(self, kind: str, name: str, replicas: int, namespace: str = "") -> None:
+        """Sets the number of replicas, and does not wait for the pods."""
+        if isinstance(replicas, bool) or not isinstance(replicas, int):
+            raise TypeError(f"replicas: want an int, not {type(replicas).__name__}")
+        if replicas < 0:
+            raise errors.InvalidError(f"cannot scale {kind}/{name} to {replicas} replicas")
+        self._scale(kind, name, replicas, namespace)
+
+    def wait(self, kind: str, name: str, condition: str, namespace: str = "",
+             timeout: float | None = None) -> None:
+        """Waits for "condition=Ready", "create", "delete" or "jsonpath={.status.phase}=Running"."""
+        complete(self._operations.wait(kind, name, condition, namespace, Deadline(timeout)))
+
+    def run(self, image: str | None, command: str | Sequence[str] | None = None, *,
+            env: Mapping[str, str] | None = None, cpu: float | str | None = None,
+            memory: int | str | None = None, timeout: float | None = None,
+            name: str | None = None, namespace: str = "",
+            annotations: Mapping[str, str] | None = None) -> Job:
+        """Creates a Job that runs one container once, and returns without waiting.
+
+        Without an image, the command is a program of the node (the runtime class `process`). A str
+        command is passed to `sh -c`. `cpu` (cores) and `memory` (bytes, or "512Mi") are both
+        request and limit. `timeout` seconds after this call the Job is stopped, and fails with the
+        reason "DeadlineExceeded". `annotations` are the pod's."""
+        manifest = job_manifest(image, command, env, cpu, memory, timeout, name, annotations,
+                                self._simulates_pods())
+        return self.job(self.create(manifest, namespace)["metadata"]["name"], namespace)
+
+    def job(self, name: str, namespace: str = "") -> Job:
+        """Returns a handle to a Job. The handle's methods raise NotFoundError if there is none."""
+        return Job(self._operations, name, namespace or self.namespace)
+
+    def run_job(self, manifest: Manifest, namespace: str = "",
+                timeout: float | None = None) -> JobResult:
+        """Creates a Job and waits for it to end; on a virtual clock, lets time pass. The Job stays,
+        with its pods and their logs."""
+        return complete(self._operations.run_job(manifest, namespace, Deadline(timeout)))
+
+    def wait_job(self, name: str, namespace: str = "", timeout: float | None = None) -> JobResult:
+        """Waits until a Job has completed or failed; either is a result."""
+        return complete(self._operations.wait_job(name, namespace, Deadline(timeout)))
+
+    def wait_jobs(self, names: Iterable[str], namespace: str = "",
+                  timeout: float | None = None) -> Iterator[JobResult]:
+        """Yields the results of many Jobs as they end. `timeout` is for all of them and counts from
+        this call. Raises NotFoundError for a Job that does not exist."""
+        return iterate(self._operations.wait_jobs([*names], namespace, Deadline(timeout)))
+
+    def logs(self, pod: str, container: str | None = None, namespace: str = "",
+             offset: int = 0) -> bytes:
+        """Returns what a container has written so far, from byte `offset`. `pod` is a pod's name,
+        or KIND/NAME such as "job/train" for the newest pod of a workload."""
+        return complete(self._operations.logs(pod, container, namespace, offset))
+
+    def follow_logs(self, pod: str, container: str | None = None, namespace: str = "",
+                    offset: int = 0, start_timeout: float | None = 60) -> Iterator[bytes]:
+        """Yields the log until the container ends, and resumes a broken stream at the same byte.
+        A container that has not started gets `start_timeout` seconds; the error then says why."""
+        return iterate(self._operations.follow_logs(pod, container, namespace, offset,
+                                                    start_timeout))
