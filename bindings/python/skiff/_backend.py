@@ -25,6 +25,21 @@ class Stream(Protocol[T_co]):
     def __exit__(self, *_: object) -> None: ...
 
 
+class Reconnecting(ABC):
+    """A stream whose `next` may block to reconnect. An event loop does those steps separately."""
+
+    @abstractmethod
+    def poll(self) -> Any:
+        """As `next(0)`, but never reconnects."""
+
+    @abstractmethod
+    def reconnect_in(self) -> float | None:
+        """Returns the seconds until `reconnect` is due, or None while the stream is connected."""
+
+    @abstractmethod
+    def reconnect(self) -> None: ...
+
+
 class Backend(ABC):
     """Each method blocks for one request at most. Any thread may call."""
 

@@ -1,0 +1,268 @@
+"""Skiff for asyncio: the calls of skiff.Client as coroutines, with the same arguments.
+
+    async with skiff.aio.Cluster() as cluster:
+        job = await cluster.run(None, ["echo", "hello"])
+        print((await job.result()).output)
+
+A wait holds no thread. Cancelling a task ends its call at once and leaves the cluster as it is: a
+Job continues until Job.cancel() stops it, and a write that was already sent may still happen.
+"""
+from __future__ import annotations
+
+import asyncio
+import builtins
+import functools
+import os
+from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from . import client, cluster, errors
+from ._arguments import Manifest, Manifests
+from ._async_io import AsyncIO
+from ._backend import Object, Stream
+from ._library import Deadline
+from ._operations import Operations
+from .results import JobOutput, JobResult
+from .streams import Event
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+__all__ = ["Client", "Cluster", "Job", "Watch"]
+
+
+class _Opened:
+    """Opens when it is awaited or entered with `async with`, which also closes it."""
+
+    async def _open(self) -> Self:
+        raise NotImplementedError
+
+    async def close(self) -> None:
+        raise NotImplementedError
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self._open().__await__()
+
+    async def __aenter__(self) -> Self:
+        return await self._open()
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class Watch(_Opened):
+    """Yields events to `async for` until it is closed. One task at a time may read it."""
+
+    def __init__(self, io: AsyncIO, start: Callable[[], Stream[Event]]) -> None:
+        self._io = io
+        self._start = start
+        self._stream: Stream[Event] | None = None
+        self.closed = False
+
+    async def _open(self) -> Self:
+        if self._stream is None and not self.closed:
+            self._stream = await self._io.open(self._start)
+        if self.closed:
+            await self.close()
+        return self
+
+    async def close(self) -> None:
+        self.closed = True
+        if self._stream is not None:
+            self._io.close(self._stream)
+
+    async def next(self, timeout: float | None = None) -> Event | None:
+        """Returns the next event, or None if none comes within `timeout` seconds."""
+        await self._open()
+        if self._stream is None:
+            raise ValueError("the watch is closed")
+        return await self._io.next(self._stream, timeout)
+
+    async def __aiter__(self) -> AsyncGenerator[Event, None]:
+        while not self.closed:
+            try:
+                event = await self.next()
+            except ValueError:
+                if self.closed:
+                    return
+                raise
+            if event is not None:
+                yield event
+
+
+class Job:
+    """As skiff.Job."""
+
+    def __init__(self, operations: Operations, name: str, namespace: str) -> None:
+        self._operations = operations
+        self.name = name
+        self.namespace = namespace
+
+    def __repr__(self) -> str:
+        return f"<skiff.aio.Job {self.namespace}/{self.name}>"
+
+    async def poll(self) -> JobResult | None:
+        return (await self._operations.poll_job(self.name, self.namespace))[1]
+
+    async def wait(self, timeout: float | None = None) -> JobResult:
+        return await self._operations.finish_job(self.name, self.namespace, Deadline(timeout))
+
+    async def result(self, timeout: float | None = None) -> JobOutput:
+        return await self._operations.job_output(self.name, self.namespace, Deadline(timeout))
+
+    async def cancel(self, timeout: float | None = None) -> JobResult:
+        return await self._operations.cancel_job(self.name, self.namespace, Deadline(timeout))
+
+    async def logs(self, container: str | None = None, offset: int = 0) -> bytes:
+        return await self._operations.job_logs(self.name, container, self.namespace, offset)
+
+    def follow_logs(self, container: str | None = None, offset: int = 0,
+                    start_timeout: float | None = None) -> AsyncGenerator[bytes, None]:
+        return self._operations.follow_logs(f"jobs.batch/{self.name}", container, self.namespace,
+                                            offset, start_timeout)
+
+
+class Client(_Opened):
+    """As skiff.Client. Open it with `async with`, or with `await` and later `close()`."""
+
+    def __init__(self, start: Callable[[], client.Client]) -> None:
+        self._start = start
+        self._io = AsyncIO()
+        self._sync: client.Client | None = None
+
+    async def _open(self) -> Self:
+        if self._sync is None:
+            self._sync = await self._io.acquire(self._start)
+        return self
+
+    async def close(self) -> None:
+        """Ends the waits of other tasks with UnavailableError. May be repeated."""
+        await self._close(None if self._sync is None else self._sync.close)
+
+    async def _close(self, close: Callable[[], None] | None) -> None:
+        self._io.shutdown()
+        if close is not None:
+            # Cancelling this task must not leave the cluster open.
+            await asyncio.shield(asyncio.get_running_loop().run_in_executor(None, close))
+
+    @property
+    def sync(self) -> client.Client:
+        """The blocking object behind this one."""
+        if self._sync is None:
+            raise errors.UnavailableError("the cluster is not open: use `async with` or `await`")
+        return self._sync
+
+    @property
+    def namespace(self) -> str:
+        return self.sync.namespace
+
+    @property
+    def _operations(self) -> Operations:
+        return Operations(self.sync, self._io)
+
+    async def apply(self, manifest: Manifests,
+                    namespace: str = "") -> builtins.list[dict[str, str]]:
+        return await self._io.call(self.sync.apply, manifest, namespace)
+
+    async def create(self, manifest: Manifest, namespace: str = "") -> Object:
+        return await self._io.call(self.sync.create, manifest, namespace)
+
+    async def update(self, manifest: Manifest, namespace: str = "") -> Object:
+        return await self._io.call(self.sync.update, manifest, namespace)
+
+    async def update_status(self, manifest: Manifest, namespace: str = "") -> Object:
+        return await self._io.call(self.sync.update_status, manifest, namespace)
+
+    async def patch(self, kind: str, name: str, patch: Object, namespace: str = "") -> Object:
+        return await self._io.call(self.sync.patch, kind, name, patch, namespace)
+
+    async def scale(self, kind: str, name: str, replicas: int, namespace: str = "") -> None:
+        await self._io.call(self.sync.scale, kind, name, replicas, namespace)
+
+    async def get(self, kind: str, name: str, namespace: str = "") -> Object:
+        return await self._io.call(self.sync.get, kind, name, namespace)
+
+    async def list(self, kind: str, namespace: str | None = None, labels: str | None = None,
+                   fields: str | None = None) -> builtins.list[Object]:
+        return await self._io.call(self.sync.list, kind, namespace, labels, fields)
+
+    async def delete(self, kind: str, name: str, namespace: str = "",
+                     grace: float | None = None) -> None:
+        await self._io.call(self.sync.delete, kind, name, namespace, grace)
+
+    def watch(self, kind: str, namespace: str | None = None, labels: str | None = None,
+              fields: str | None = None) -> Watch:
+        return Watch(self._io, functools.partial(self.sync.watch, kind, namespace, labels, fields))
+
+    async def wait(self, kind: str, name: str, condition: str, namespace: str = "",
+                   timeout: float | None = None) -> None:
+        await self._operations.wait(kind, name, condition, namespace, Deadline(timeout))
+
+    async def run(self, image: str | None, command: str | Sequence[str] | None = None, *,
+                  env: Mapping[str, str] | None = None, cpu: float | str | None = None,
+                  memory: int | str | None = None, timeout: float | None = None,
+                  name: str | None = None, namespace: str = "",
+                  annotations: Mapping[str, str] | None = None) -> Job:
+        job = await self._io.call(functools.partial(
+            self.sync.run, image, command, env=env, cpu=cpu, memory=memory, timeout=timeout,
+            name=name, namespace=namespace, annotations=annotations))
+        return self.job(job.name, job.namespace)
+
+    def job(self, name: str, namespace: str = "") -> Job:
+        return Job(self._operations, name, namespace or self.namespace)
+
+    async def run_job(self, manifest: Manifest, namespace: str = "",
+                      timeout: float | None = None) -> JobResult:
+        return await self._operations.run_job(manifest, namespace, Deadline(timeout))
+
+    async def wait_job(self, name: str, namespace: str = "",
+                       timeout: float | None = None) -> JobResult:
+        return await self._operations.wait_job(name, namespace, Deadline(timeout))
+
+    def wait_jobs(self, names: Iterable[str], namespace: str = "",
+                  timeout: float | None = None) -> AsyncGenerator[JobResult, None]:
+        return self._operations.wait_jobs([*names], namespace, Deadline(timeout))
+
+    async def logs(self, pod: str, container: str | None = None, namespace: str = "",
+                   offset: int = 0) -> bytes:
+        return await self._operations.logs(pod, container, namespace, offset)
+
+    def follow_logs(self, pod: str, container: str | None = None, namespace: str = "",
+                    offset: int = 0,
+                    start_timeout: float | None = 60) -> AsyncGenerator[bytes, None]:
+        return self._operations.follow_logs(pod, container, namespace, offset, start_timeout)
+
+
+class Cluster(Client):
+    """An embedded cluster; the arguments are those of skiff.Cluster. Faults, members and the other
+    calls that only an embedded cluster has are on `sync`."""
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(functools.partial(cluster.Cluster, *arguments, **options))
+
+    async def close(self, stop_pods: bool = True) -> None:
+        await self._close(None if self._sync is None
+                          else functools.partial(self.sync.close, stop_pods))
+
+    @property
+    def sync(self) -> cluster.Cluster:
+        opened = super().sync
+        assert isinstance(opened, cluster.Cluster)
+        return opened
+
+    @property
+    def url(self) -> str:
+        return self.sync.url
+
+    @property
+    def kubeconfig(self) -> str:
+        return self.sync.kubeconfig
+
+    async def load_image(self, path: str | os.PathLike[str]) -> builtins.list[str]:
+        return await self._io.call(self.sync.load_image, path)
+
+    async def advance(self, seconds: float) -> None:
+        await self._io.call(self.sync.advance, seconds)
+
+    async def settle(self, timeout: float | None = 60) -> None:
+        await self._io.call(self.sync.settle, timeout)
