@@ -14,7 +14,7 @@ NO_IMAGE = """{apiVersion: batch/v1, kind: Job, metadata: {name: bare}, spec: {t
 class ProcessTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = skiff.Cluster(runtime="process")
+        cls.cluster = skiff.Cluster(runtime="process", listen="127.0.0.1:0")
         cls.addClassCleanup(cls.cluster.close)
 
     def test_command_and_environment_arrive_unchanged(self):
@@ -27,6 +27,18 @@ class ProcessTest(unittest.TestCase):
         self.assertEqual(self.cluster.logs("job/bare"), b"bare\n")
         self.assertEqual([self.cluster.apply(NO_IMAGE.replace("bare", "again"))[0]["outcome"]
                           for _ in range(2)], ["created", "unchanged"])
+
+    def test_exec_separates_the_streams_and_times_out(self):
+        handle = self.cluster.run(None, "trap exit TERM; echo up; sleep 600 & wait")
+        self.addCleanup(handle.cancel, SOON)
+        next(handle.follow_logs())
+        target = f"job/{handle.name}"
+        self.assertEqual(self.cluster.exec(target, "head -c 3000000 /dev/zero; echo e >&2; exit 4"),
+                         skiff.ExecResult(4, bytes(3000000), b"e\n"))
+        with self.assertRaisesRegex(skiff.TimeoutError, "sleep"):
+            self.cluster.exec(target, ["sleep", "600"], timeout=0.1)
+        with self.assertRaisesRegex(skiff.SkiffError, "absent-program"):
+            self.cluster.exec(target, ["absent-program"])
 
     def test_cancel_ends_the_process(self):
         def sleepers():

@@ -1,7 +1,7 @@
-# tests/python/*_test.py, with Debian's Python and nothing but its standard library.
+# tests/python/*_test.py, with Debian's Python and the packages of tools/packages/tests.txt.
 file(GLOB python_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/*_test.py)
 set(python_environment PYTHONPATH=${CMAKE_SOURCE_DIR}/bindings/python
-  SKIFF_LIBRARY=$<TARGET_FILE:libskiff>)
+  SKIFF_LIBRARY=$<TARGET_FILE:libskiff> SKIFF_BINARY=$<TARGET_FILE:skiff>)
 if(SKIFF_SANITIZE MATCHES "address")
   # The interpreter is not built with the sanitizer, whose library must come first, and it leaks.
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libasan.so

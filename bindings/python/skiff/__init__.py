@@ -8,7 +8,7 @@
 """
 from . import errors as errors
 from ._library import lib as _lib
-from .client import Client, Job
+from .client import Client, Job, connect
 from .cluster import Cluster, ContainerResult, JobResult, check_host
 from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
@@ -16,7 +16,7 @@ from .extend import (AdmissionHook, CannotStart, Container, Controller, Controll
 from .harness import SavedCluster
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
-from .results import JobOutput
+from .results import ExecResult, JobOutput
 from .streams import Event, LogStream, Watch
 from .worker import Worker, create_join_token
 
@@ -26,7 +26,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Review", "Runtime", "SavedCluster", "UserObjects", "Watch", "admission",
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Worker", "create_join_token",
-           "Client", "Job", "JobOutput",
+           "Client", "ExecResult", "Job", "JobOutput", "connect",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",

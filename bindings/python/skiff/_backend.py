@@ -3,11 +3,14 @@ from __future__ import annotations
 
 import builtins
 from abc import ABC, abstractmethod
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from . import errors
 
 if TYPE_CHECKING:
+    from typing_extensions import Self
+
     from ._arguments import Manifest
     from .streams import Event
 
@@ -21,8 +24,12 @@ class Stream(Protocol[T_co]):
     def next(self, timeout: float | None = None) -> T_co | None: ...
     def fileno(self) -> int: ...
     def close(self) -> None: ...
-    def __enter__(self) -> object: ...
+    def __enter__(self) -> Self: ...
     def __exit__(self, *_: object) -> None: ...
+
+
+class EventStream(Stream["Event"], Protocol):
+    def __iter__(self) -> Iterator[Event]: ...
 
 
 class Reconnecting(ABC):
@@ -60,7 +67,7 @@ class Backend(ABC):
 
     @abstractmethod
     def watch(self, kind: str, namespace: str | None = None, labels: str | None = None,
-              fields: str | None = None) -> Stream[Event]: ...
+              fields: str | None = None) -> EventStream: ...
 
     @abstractmethod
     def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
@@ -68,6 +75,11 @@ class Backend(ABC):
 
     @abstractmethod
     def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes: ...
+
+    @abstractmethod
+    def _open_exec(self, pod: str, container: str, namespace: str,
+                   command: builtins.list[str]) -> Stream[bytes]:
+        """Starts a command. Each item of the stream begins with the number of its channel."""
 
     @abstractmethod
     def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:

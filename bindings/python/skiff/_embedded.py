@@ -8,7 +8,7 @@ import os
 from . import errors
 from ._arguments import Manifest, Manifests, text
 from ._arguments import manifest as encode
-from ._backend import Object
+from ._backend import Object, Stream
 from ._library import lib
 from ._manifests import (
     checked_patch,
@@ -28,6 +28,8 @@ _SCALABLE = {("apps/v1", "Deployment"), ("apps/v1", "ReplicaSet"), ("apps/v1", "
 
 class Embedded(Harness, Client):
     _runtime: str | None
+    _url: str
+    _kubeconfig: str
 
     def apply(self, manifest: Manifests,
               namespace: str = "default") -> builtins.list[dict[str, str]]:
@@ -103,6 +105,20 @@ class Embedded(Harness, Client):
                         and f"{spec['group']}/{version['name']}" == api_version):
                     return str(scale["specReplicasPath"])
         return None
+
+    def _open_exec(self, pod: str, container: str, namespace: str,
+                   command: builtins.list[str]) -> Stream[bytes]:
+        if not self._url:
+            raise errors.UnsupportedError(
+                f"cannot exec in pod {pod}: exec uses the HTTP API, which this cluster does not "
+                'serve; open it with listen="127.0.0.1:0"')
+        from . import _kubeconfig
+        from ._discovery import PODS
+        from ._http import Transport
+        from ._remote_streams import ExecStream
+
+        return ExecStream(Transport(_kubeconfig.load(self._kubeconfig, None)),
+                          PODS.path(namespace or self.namespace, pod), container, command)
 
     def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
         self._call(lib.skiff_wait, text(kind), text(namespace), text(name), text(condition), 0)

@@ -156,6 +156,8 @@ def _literal(text: str) -> str:
 
 def command_words(command: str | Sequence[str]) -> list[str]:
     """Returns the arguments of a command; a string is a shell command."""
+    if not command:
+        raise errors.InvalidError("the command is empty")
     if isinstance(command, str):
         return ["sh", "-c", command]
     return [os.fspath(word) for word in command]

@@ -1,6 +1,7 @@
 """The one implementation of waits, Jobs and logs, for every backend and both calling styles."""
 from __future__ import annotations
 
+import json
 from collections.abc import AsyncGenerator
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,7 @@ from ._backend import (
 from ._diagnosis import explain, last_warning
 from ._io import IO
 from ._library import Deadline
-from .results import ContainerResult, JobOutput, JobResult
+from .results import ContainerResult, ExecResult, JobOutput, JobResult
 
 if TYPE_CHECKING:
     from ._arguments import Manifest
@@ -43,10 +44,14 @@ def _has_started(pod: Object, container: str | None) -> bool:
                for status in container_statuses(pod) if container in (None, "", status["name"]))
 
 
-def _default_container(pod: Object) -> str:
-    annotations = pod["metadata"].get("annotations", {})
-    return str(annotations.get("kubectl.kubernetes.io/default-container")
-               or pod["spec"]["containers"][0]["name"])
+def _container(pod: Object, wanted: str | None) -> str:
+    """Returns the container `wanted`, or else the one that kubectl would choose."""
+    names: list[str] = [each["name"] for key in ("containers", "initContainers")
+                        for each in pod["spec"].get(key, [])]
+    if wanted and wanted not in names:
+        raise _not_found(f"pod {pod['metadata']['name']} has no container {wanted}")
+    default = pod["metadata"].get("annotations", {}).get("kubectl.kubernetes.io/default-container")
+    return wanted or (default if default in names else names[0])
 
 
 def _job_result(backend: Backend, job: Object, end: Object) -> JobResult:
@@ -67,6 +72,15 @@ def _job_result(backend: Backend, job: Object, end: Object) -> JobResult:
 
 def _not_found(message: str) -> errors.SkiffError:
     return failure(errors.NotFoundError, 404, "NotFound", message)
+
+
+def _exit_code(status: Object, pod: str) -> int:
+    if status.get("status") == "Success":
+        return 0
+    for cause in status.get("details", {}).get("causes", []):
+        if cause.get("reason") == "ExitCode":
+            return int(cause["message"])
+    raise errors.InvalidError(f"cannot exec in pod {pod}: {status.get('message')}", status)
 
 
 class Operations:
@@ -257,7 +271,7 @@ class Operations:
         if not pods:
             raise _not_found(f"{target} has no pod")
         pod = ([pod for pod in pods if _has_started(pod, container)] or pods)[-1]
-        return pod["metadata"]["name"], container or _default_container(pod)
+        return pod["metadata"]["name"], _container(pod, container)
 
     async def logs(self, target: str, container: str | None, namespace: str, offset: int) -> bytes:
         pod, container = await self.find_pod(target, container, namespace)
@@ -272,11 +286,7 @@ class Operations:
 
     async def _started_pod(self, owner: Object, container: str | None) -> tuple[str, str] | None:
         for pod in reversed(await self.io.call(pods_of, self.backend, owner)):
-            chosen = container or _default_container(pod)
-            names = [each["name"] for key in ("containers", "initContainers")
-                     for each in pod["spec"].get(key, [])]
-            if chosen not in names:
-                raise _not_found(f"pod {pod['metadata']['name']} has no container {chosen}")
+            chosen = _container(pod, container)
             if _has_started(pod, chosen):
                 return pod["metadata"]["name"], chosen
         return None
@@ -328,3 +338,26 @@ class Operations:
                 if not self.backend._is_open() or failures > _LOG_RESUMES:
                     raise
                 await self.io.sleep(0.05 * failures)
+
+    async def exec(self, target: str, command: list[str], container: str | None, namespace: str,
+                   deadline: Deadline) -> ExecResult:
+        name, container = await self.find_pod(target, container, namespace)
+        pod = await self._get("pods", name, namespace)
+        container = _container(pod, container)
+        if not any(status["name"] == container and "running" in status.get("state", {})
+                   for status in container_statuses(pod)):
+            raise failure(errors.ConflictError, 409, "Conflict", "cannot exec: container "
+                          f"{container} of pod {name} is not running")
+        stdout, stderr, status = bytearray(), bytearray(), bytearray()
+        channels = {1: stdout, 2: stderr, 3: status}
+        stream = await self.io.open(self.backend._open_exec, name, container, namespace, command)
+        with stream:
+            while (message := await self.io.next(stream, deadline.left())) != b"":
+                if message is None or deadline.passed():
+                    raise failure(errors.TimeoutError, 504, "Timeout", "timed out waiting for "
+                                  f"{command[0]} in pod {name}; it may still be running")
+                channels.get(message[0], bytearray()).extend(message[1:])
+                if status.rstrip().endswith(b"}"):
+                    return ExecResult(_exit_code(json.loads(status), name), bytes(stdout),
+                                      bytes(stderr))
+        raise errors.UnavailableError(f"the exec in pod {name} ended without an exit code")

@@ -21,14 +21,15 @@ from ._arguments import Manifest, Manifests
 from ._async_io import AsyncIO
 from ._backend import Object, Stream
 from ._library import Deadline
+from ._manifests import command_words
 from ._operations import Operations
-from .results import JobOutput, JobResult
+from .results import ExecResult, JobOutput, JobResult
 from .streams import Event
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-__all__ = ["Client", "Cluster", "Job", "Watch"]
+__all__ = ["Client", "Cluster", "Job", "Watch", "connect"]
 
 
 class _Opened:
@@ -231,6 +232,16 @@ class Client(_Opened):
                     offset: int = 0,
                     start_timeout: float | None = 60) -> AsyncGenerator[bytes, None]:
         return self._operations.follow_logs(pod, container, namespace, offset, start_timeout)
+
+    async def exec(self, pod: str, command: str | Sequence[str], container: str | None = None,
+                   namespace: str = "", timeout: float | None = None) -> ExecResult:
+        return await self._operations.exec(pod, command_words(command), container, namespace,
+                                           Deadline(timeout))
+
+
+def connect(kubeconfig: str | os.PathLike[str] | None = None, context: str | None = None) -> Client:
+    """As skiff.connect. Use the result with `async with` or `await`."""
+    return Client(functools.partial(client.connect, kubeconfig, context))
 
 
 class Cluster(Client):

@@ -2,17 +2,24 @@
 from __future__ import annotations
 
 import builtins
+import os
 from abc import abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from . import errors
 from ._arguments import Manifest, Manifests
 from ._backend import Backend, Object
 from ._io import IO, complete, iterate
 from ._library import Deadline
-from ._manifests import files_of, job_manifest, read_file
+from ._manifests import command_words, files_of, job_manifest, read_file
 from ._operations import Operations
-from .results import JobOutput, JobResult
+from .results import ExecResult, JobOutput, JobResult
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+    from .connection import Connection
 
 
 class Job:
@@ -62,6 +69,12 @@ class Client(Backend):
     @property
     def _operations(self) -> Operations:
         return Operations(self, IO())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
 
     @abstractmethod
     def close(self) -> None: ...
@@ -157,3 +170,22 @@ class Client(Backend):
         A container that has not started gets `start_timeout` seconds; the error then says why."""
         return iterate(self._operations.follow_logs(pod, container, namespace, offset,
                                                     start_timeout))
+
+    def exec(self, pod: str, command: str | Sequence[str], container: str | None = None,
+             namespace: str = "", timeout: float | None = None) -> ExecResult:
+        """Runs a command in a running container, without input, and waits for it. `pod` is as in
+        `logs`, and a str command is passed to `sh -c`. An embedded cluster needs `listen`."""
+        return complete(self._operations.exec(pod, command_words(command), container, namespace,
+                                              Deadline(timeout)))
+
+
+def connect(kubeconfig: str | os.PathLike[str] | None = None,
+            context: str | None = None) -> Connection:
+    """Connects to a running cluster, Skiff or any other Kubernetes.
+
+    `kubeconfig` is a path or the text of a kubeconfig. The default is $KUBECONFIG, then
+    ~/.kube/config with ~/.kube/skiff, then the service account of the pod that this runs in.
+    Needs the `kubernetes` package."""
+    from .connection import Connection  # HTTP and TLS would slow down `import skiff`.
+
+    return Connection(kubeconfig, context)

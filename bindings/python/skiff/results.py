@@ -1,4 +1,4 @@
-"""The results of Jobs."""
+"""The results of Jobs and commands."""
 from __future__ import annotations
 
 from dataclasses import dataclass, field
@@ -34,3 +34,12 @@ class JobOutput(JobResult):
     """A JobResult with the log of its last container."""
 
     output: bytes = b""
+
+
+@dataclass
+class ExecResult:
+    """How a command in a container ended. A non-zero exit code is a result, not an exception."""
+
+    exit_code: int
+    stdout: bytes
+    stderr: bytes
