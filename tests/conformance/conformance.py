@@ -2,6 +2,7 @@
 
     python3 conformance.py DIR              every conformance spec; DIR keeps what is built
     python3 conformance.py DIR 'StatefulSet.*Conformance'   specs whose whole name matches
+    python3 conformance.py --two-hosts DIR [SPECS]          the second node is a worker elsewhere
     python3 conformance.py --no-build DIR [SPECS]           with what DIR holds already
 
 The Go build needs the module proxy. The specs then run in a network namespace with no route out.
@@ -11,6 +12,7 @@ Skiff's logs.
 """
 
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -34,6 +36,16 @@ go list -m -f '{{.Dir}}' k8s.io/kubernetes > source
 """
 AT_ONCE = 8  # Most of a test is waiting.
 SERIAL = r"\[Serial\]"
+SERVER_IP = "192.0.2.1"
+SERVER_HOST = f"ip link add lan up type bridge; ip address add {SERVER_IP}/24 dev lan"
+# $0 is a process on the server's host.
+WORKER_HOST = """
+ip link set lo up
+ip link add eth0 up type veth peer name "worker$$" netns "$0"
+nsenter --target "$0" --net ip link set "worker$$" master lan up
+ip address add 192.0.2.2/24 dev eth0
+exec "$@"
+"""
 
 
 def skip_run(why):
@@ -79,24 +91,45 @@ def ginkgo(kept, report, options, suite_options=()):
             (spec["State"] != "skipped" or "Failure" in spec)}
 
 
-def run(kept, name, options):
+@contextlib.contextmanager
+def running(command, log_path):
+    """Runs a command of Skiff from when it is ready until the context ends."""
+    with open(log_path, "wb") as log, subprocess.Popen(
+            command, stdout=subprocess.PIPE, stderr=log, text=True) as process:
+        try:
+            if not process.stdout.readline().startswith("ready"):
+                sys.exit(log_path.read_text(encoding="utf-8"))
+            yield
+        finally:
+            process.terminate()
+
+
+def worker_command(data, place):
+    """Returns the command that joins a worker from a new namespace at the far end of a veth."""
+    token = subprocess.check_output([SKIFF, "token", "create", "--data-dir", data], text=True)
+    return ["unshare", "--net", "sh", "-ec", WORKER_HOST, str(os.getpid()), SKIFF, "node",
+            "--server", f"https://{SERVER_IP}:6443", "--token", token.strip(), "--name", "node-1",
+            "--data-dir", f"{place}/worker", "--stop-pods"]
+
+
+def run(kept, name, options, two_hosts):
     """Runs specs on a cluster of their own, and returns their states."""
-    log_path = kept / f"{name}.log"
-    with tempfile.TemporaryDirectory(prefix="skiff-conformance-") as place:
+    with contextlib.ExitStack() as stack:
+        place = stack.enter_context(tempfile.TemporaryDirectory(prefix="skiff-conformance-"))
         data, config = f"{place}/data", f"{place}/kubeconfig"
         subprocess.run([SKIFF, "image", "load", "--data-dir", data, kept / "images.tar"],
                        stdout=subprocess.DEVNULL, check=True)
-        with open(log_path, "wb") as log, subprocess.Popen(
-                [SKIFF, "dev", "--nodes", "2", "--data-dir", data, "--listen", "127.0.0.1:0",
-                 "--kubeconfig", config], stdout=subprocess.PIPE, stderr=log, text=True) as cluster:
-            try:
-                if not cluster.stdout.readline().startswith("ready"):
-                    sys.exit(log_path.read_text(encoding="utf-8"))
-                return ginkgo(kept, kept / f"{name}.json", options,
-                              [f"--kubeconfig={config}", "--allowed-not-ready-nodes=-1",
-                               "--disable-log-dump", "--dump-logs-on-failure=false"])
-            finally:
-                cluster.terminate()
+        nodes, address = ("1", f"{SERVER_IP}:6443") if two_hosts else ("2", "127.0.0.1:0")
+        if two_hosts:
+            subprocess.run(["sh", "-ec", SERVER_HOST], check=True)
+            stack.callback(subprocess.run, ["ip", "link", "del", "lan"], check=True)
+        stack.enter_context(running([SKIFF, "dev", "--nodes", nodes, "--data-dir", data, "--listen",
+                                     address, "--kubeconfig", config], kept / f"{name}.log"))
+        if two_hosts:
+            stack.enter_context(running(worker_command(data, place), kept / f"{name}-worker.log"))
+        return ginkgo(kept, kept / f"{name}.json", options,
+                      [f"--kubeconfig={config}", "--allowed-not-ready-nodes=-1",
+                       "--disable-log-dump", "--dump-logs-on-failure=false"])
 
 
 def summarize(wanted, states, total):
@@ -119,7 +152,7 @@ def summarize(wanted, states, total):
     return unexplained == 0
 
 
-def run_all(kept, focus):
+def run_all(kept, focus, two_hosts):
     selection = [f"--focus={focus}" if focus else r"--focus=\[Conformance\]"]
     wanted = ginkgo(kept, kept / "selected.json", ["--dry-run", *selection])
     if not wanted:
@@ -127,9 +160,10 @@ def run_all(kept, focus):
     serial = [name for name in wanted if re.search(SERIAL, name)]
     states = {}
     if len(serial) < len(wanted):
-        states |= run(kept, "parallel", [f"--procs={AT_ONCE}", *selection, f"--skip={SERIAL}"])
+        states |= run(kept, "parallel", [f"--procs={AT_ONCE}", *selection, f"--skip={SERIAL}"],
+                      two_hosts)
     if serial:
-        states |= run(kept, "serial", [*selection, "--label-filter=Serial"])
+        states |= run(kept, "serial", [*selection, "--label-filter=Serial"], two_hosts)
     listed = source_of(kept) / "test/conformance/testdata/conformance.yaml"
     total = len(wanted) if focus else listed.read_text(encoding="utf-8").count("- testname:")
     return summarize(wanted, states, total)
@@ -138,13 +172,14 @@ def run_all(kept, focus):
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("--no-build", action="store_true")
+    parser.add_argument("--two-hosts", action="store_true")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("directory", type=pathlib.Path)
     parser.add_argument("focus", nargs="?")
     arguments = parser.parse_args()
     kept = arguments.directory.resolve()
     if arguments.isolated:
-        sys.exit(not run_all(kept, arguments.focus))
+        sys.exit(not run_all(kept, arguments.focus, arguments.two_hosts))
     if os.geteuid() != 0:
         skip_run("real containers need root")
     if not arguments.no_build:
