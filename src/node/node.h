@@ -20,6 +20,7 @@
 #include "client/informer.h"
 #include "client/node_api.h"
 #include "network/pod_network.h"
+#include "node/device_config.h"
 #include "node/handlers.h"
 #include "node/pod_plan.h"
 #include "node/pod_spec.h"
@@ -72,6 +73,7 @@ struct NodeOptions {
   // Added to the Node object's own.
   std::map<std::string, std::string> labels;
   std::map<std::string, std::string> annotations;
+  DeviceConfig devices;  // No other node on the machine may have the same units.
 };
 
 class Node final : public client::NodeApi {

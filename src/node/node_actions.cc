@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/system_objects.h"
 #include "base/status.h"
+#include "node/device_assignment.h"
 #include "node/handlers.h"
 #include "node/node.h"
 #include "node/pod_env.h"
@@ -20,6 +21,7 @@ namespace skiff::node {
 namespace {
 
 constexpr absl::Duration kRetry = absl::Seconds(2);
+constexpr absl::Duration kDeviceRetry = absl::Seconds(1);
 constexpr absl::Duration kRemoveRetry = absl::Seconds(5);
 // kubelet lets a postStart hook take as long as it likes; here it holds a thread of the pool.
 constexpr absl::Duration kLongestPostStart = absl::Minutes(10);
@@ -373,7 +375,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   places.service_env = std::move(services);
   RunAction(
       uid,
-      [runtime, object, plan, places, references, uid,
+      [runtime, object, plan, places, references, uid, devices = &options_.devices,
        check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
@@ -388,6 +390,8 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         auto spec = MakeContainerSpec(typed, *container, plan.attempt, places, references);
         if (!spec.ok() && IsMountFailure(spec.status())) return spec.status();
         if (!spec.ok()) return absl::InvalidArgumentError(spec.status().message());
+        SKIFF_RETURN_IF_ERROR(
+            AssignDevices(*devices, places.volumes_dir, typed, *container, &*spec));
         return runtime->StartContainer(uid, *spec).status();
       },
       [this, uid, plan, object](const absl::Status& status) {
@@ -403,6 +407,11 @@ void Node::OnStartResult(const std::string& uid, const PodPlan& plan, const absl
   const PodPtr pod = Find(uid);
   if (pod->object == nullptr) return;
   if (absl::IsNotFound(status) && pod->state && pod->state->alive && BeginPull(uid, plan)) return;
+  if (IsDeviceShortage(status)) {
+    Say(*pod, "Normal", "WaitingForDevices", std::string(status.message()), plan.container);
+    WriteStatus(uid);
+    return Pause(uid, kDeviceRetry);
+  }
   if (!status.ok()) return OnStartFailure(uid, plan, status);
   const ContainerPtr container = FindSpec(pod->object->As<corev1::Pod>(), plan.container);
   pod->memory.failures.erase(plan.container);

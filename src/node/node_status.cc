@@ -9,6 +9,7 @@
 #include "api/conditions.h"
 #include "api/quantity.h"
 #include "api/time.h"
+#include "node/device_assignment.h"
 #include "node/node.h"
 
 namespace skiff::node {
@@ -103,6 +104,7 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
   capacity["ephemeral-storage"] =
       api::Quantity::FromInt(options.disk_bytes, api::Quantity::Format::kBinarySi).ToProto();
   capacity["pods"] = api::Quantity::FromInt(options.max_pods).ToProto();
+  AdvertiseDevices(options.devices, node);
   *status->mutable_allocatable() = capacity;
   status->clear_addresses();
   for (const auto& [type, address] :

@@ -46,6 +46,15 @@ struct Mount {
   bool optional = false;             // Left out where a runtime has no place for it.
 };
 
+// A device node that a container gets and may open.
+struct Device {
+  std::string path;   // In the container, below /dev.
+  uint32_t mode = 0;  // As st_mode: the type and the permissions.
+  uint64_t number = 0;
+  uint32_t uid = 0;
+  uint32_t gid = 0;
+};
+
 struct PodSpec {
   std::string uid;   // Names the pod everywhere below; [a-z0-9-]+.
   std::string name;  // For people: logs, `ps`.
@@ -91,6 +100,7 @@ struct ContainerSpec {
   std::string target;
   std::string termination_message_path = "/dev/termination-log";
   bool message_from_log = false;  // Where it fails and leaves no message, what it said last is one.
+  std::vector<Device> devices;    // Only `linux/` uses them.
 };
 
 enum class ContainerPhase { kCreated, kRunning, kExited };

@@ -111,6 +111,10 @@ void AddKernelFilesystems(const ContainerSpec& container, const ContainerPlace& 
   script->Step({"symlink", "/proc/self/fd/1", "/dev/stdout"});
   script->Step({"symlink", "/proc/self/fd/2", "/dev/stderr"});
   if (access("/proc/kcore", F_OK) == 0) script->Step({"symlink", "/proc/kcore", "/dev/core"});
+  for (const Device& device : container.devices) {
+    script->Step({"node", device.path, absl::StrCat(device.mode), absl::StrCat(device.number),
+                  absl::StrCat(device.uid), absl::StrCat(device.gid)});
+  }
   if (container.privileged && place.shim_version >= 2) AddHostDevices(script);
 }
 
@@ -216,6 +220,10 @@ void AddArguments(const std::vector<std::string>& argv, Script* script) {
 
 absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& container,
                                    const ContainerPlace& place, const ImageStore& images) {
+  if (!container.devices.empty() && place.shim_version < 2) {
+    return absl::InvalidArgumentError(
+        "the pod was started by a version of Skiff that cannot add devices: recreate the pod");
+  }
   SKIFF_ASSIGN_OR_RETURN(const Image image, images.Find(container.image));
   SKIFF_ASSIGN_OR_RETURN(const User user, ResolveUser(container, image));
   Launch launch;

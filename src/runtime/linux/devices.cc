@@ -2,7 +2,9 @@
 
 #include <fcntl.h>
 #include <linux/bpf.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -20,6 +22,7 @@ constexpr int kAnyMinor = -1;
 struct AllowedDevice {
   int major;
   int minor;
+  int type = BPF_DEVCG_DEV_CHAR;
 };
 constexpr AllowedDevice kOpen[] = {
     {1, 3},   {1, 5}, {1, 7},           {1, 8}, {1, 9},  // null zero full random urandom
@@ -52,7 +55,7 @@ bpf_insn Exit() {
 
 // The context in r1 is struct bpf_cgroup_dev_ctx: the low half of access_type is the kind of
 // device, the high half what is wanted of it.
-std::vector<bpf_insn> Program() {
+std::vector<bpf_insn> Program(const std::vector<Device>& assigned) {
   std::vector<bpf_insn> out = {
       Load32(2, 1, offsetof(bpf_cgroup_dev_ctx, access_type)),
       Load32(4, 1, offsetof(bpf_cgroup_dev_ctx, major)),
@@ -65,10 +68,16 @@ std::vector<bpf_insn> Program() {
       Exit(),
       And(2, 0xffff),
   };
-  for (const AllowedDevice& device : kOpen) {
+  std::vector<AllowedDevice> allowed(std::begin(kOpen), std::end(kOpen));
+  for (const Device& device : assigned) {
+    allowed.push_back({static_cast<int>(gnu_dev_major(device.number)),
+                       static_cast<int>(gnu_dev_minor(device.number)),
+                       S_ISBLK(device.mode) ? BPF_DEVCG_DEV_BLOCK : BPF_DEVCG_DEV_CHAR});
+  }
+  for (const AllowedDevice& device : allowed) {
     const bool minor = device.minor != kAnyMinor;
     const int rest = minor ? 1 : 0;
-    out.push_back(SkipUnless(2, BPF_DEVCG_DEV_CHAR, 3 + rest));
+    out.push_back(SkipUnless(2, device.type, 3 + rest));
     out.push_back(SkipUnless(4, device.major, 2 + rest));
     if (minor) out.push_back(SkipUnless(5, device.minor, 2));
     out.push_back(Set(0, 1));
@@ -85,8 +94,8 @@ int Bpf(int command, bpf_attr* attributes) {
 
 }  // namespace
 
-absl::StatusOr<DeviceFilter> DeviceFilter::Load() {
-  const std::vector<bpf_insn> program = Program();
+absl::StatusOr<DeviceFilter> DeviceFilter::Load(const std::vector<Device>& assigned) {
+  const std::vector<bpf_insn> program = Program(assigned);
   bpf_attr attributes;
   std::memset(&attributes, 0, sizeof attributes);
   attributes.prog_type = BPF_PROG_TYPE_CGROUP_DEVICE;

@@ -6,17 +6,20 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/unique_fd.h"
+#include "runtime/runtime.h"
 
 namespace skiff::runtime {
 
 class DeviceFilter {
  public:
   // kFailedPrecondition: the kernel takes no such programs, and why.
-  static absl::StatusOr<DeviceFilter> Load();
+  // The filter also lets the devices in `assigned` be opened.
+  static absl::StatusOr<DeviceFilter> Load(const std::vector<Device>& assigned = {});
 
   // Any node may be made; null, zero, full, random, urandom, tun, tty and pseudo-terminals may be
   // opened, nothing else, by every process of the v2 group at `path`. The group takes it with it.

@@ -129,6 +129,13 @@ absl::Status CheckTexts(const ContainerSpec& container) {
   return absl::OkStatus();
 }
 
+absl::Status RestrictDevices(const DeviceFilter& usual, const ContainerSpec& container,
+                             const std::string& group) {
+  if (container.devices.empty()) return usual.Attach(group);
+  SKIFF_ASSIGN_OR_RETURN(const DeviceFilter own, DeviceFilter::Load(container.devices));
+  return own.Attach(group);
+}
+
 }  // namespace
 
 SandboxRuntime::SandboxRuntime(SandboxOptions options, Cgroups cgroups)
@@ -369,7 +376,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(pod.log_dir, "/", container.name)));
   SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod_uid, leaf), container.resources, /*whole=*/true));
   if (devices_ && !container.privileged) {
-    SKIFF_RETURN_IF_ERROR(devices_->Attach(place.group));
+    SKIFF_RETURN_IF_ERROR(RestrictDevices(*devices_, container, place.group));
   }
   ContainerSpec spec = container;
   const std::string termination = absl::StrCat(place.dir, "/termination");
