@@ -11,6 +11,9 @@ inline constexpr char kPodNetworkLabelValue[] = "vxlan";
 // The machine's address for VXLAN traffic. Empty if the node is local to one machine.
 inline constexpr char kUnderlayAddressAnnotation[] = "skiff.dev/underlay-address";
 
+// The subnet of the underlay address's link if the node uses direct routing, and otherwise empty.
+inline constexpr char kDirectRoutingAnnotation[] = "skiff.dev/direct-routing";
+
 // The pod CIDR that the node would like: the one it had before, or one that is free on its machine.
 inline constexpr char kPreferredPodCidrAnnotation[] = "skiff.dev/preferred-pod-cidr";
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/ipv4.h"
@@ -36,6 +37,8 @@ struct NodeLayout {
   uint32_t underlay = 0;
   // Of a cluster's nodes in one process, the first serves the machine's own addresses.
   bool primary = true;
+  // Set if the node uses direct routing: the subnet of the link that has the underlay address.
+  std::optional<Subnet> direct_subnet = std::nullopt;
 
   uint32_t router() const { return RouterAddress(pods); }
   uint32_t host_address() const { return HostAddress(pods); }

@@ -45,7 +45,8 @@ class NodeNetwork::Reconciler {
         events_(client, loop, "kubelet", "skiff-network", node->layout().node_name),
         tables_(node, &host_, &inside_),
         proxy_(node, &tables_, client, loop, &events_, logger, [this] { OnProgrammed(); }),
-        overlay_(node, &host_, client, loop, &events_, logger),
+        overlay_(node, &host_, client, loop, &events_, logger,
+                 [this](const std::set<Subnet>& pods) { return proxy_.AdmitDirectPeers(pods); }),
         patience_timer_(loop->PostAfter(kFirstSyncPatience, [this] { EndWaiting(); })) {}
   ~Reconciler() {
     loop_->Cancel(repair_timer_);
@@ -100,7 +101,14 @@ class NodeNetwork::Reconciler {
 
   bool OnHostChange(const NetlinkReply& change) {
     if (change.type == RTM_NEWADDR || change.type == RTM_DELADDR) overlay_.ScheduleSync();
-    return RemovesSomething(change) && LinkOfNotification(change) == node_->host_link();
+    // A link that comes up gets the route to its subnet back, but not the direct routes.
+    if (change.type == RTM_NEWROUTE && node_->layout().direct_subnet &&
+        change.Fixed<rtmsg>().rtm_scope == RT_SCOPE_LINK) {
+      overlay_.ScheduleSync();
+    }
+    const int link = LinkOfNotification(change);
+    return RemovesSomething(change) && link != 0 &&
+           (link == node_->host_link() || link == overlay_.direct_link());
   }
 
   void ScheduleRepair(absl::Duration delay) {
@@ -124,6 +132,7 @@ class NodeNetwork::Reconciler {
   }
 
   void OnProgrammed() {
+    overlay_.Resume();
     if (patience_timer_ == 0) return;
     // The setting exists once a rule has loaded conntrack. Without it, a packet outside the TCP
     // window skips reverse NAT and resets its connection.

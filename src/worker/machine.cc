@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "network/host_inspection.h"
 #include "network/kernel/socket_mark.h"
+#include "network/vxlan/direct_routes.h"
 #include "runtime/linux/cgroup.h"
 #include "worker/pod_subnet.h"
 
@@ -49,6 +50,19 @@ absl::Status CheckRangeIsFree(const Subnet& range) {
   return absl::FailedPreconditionError(
       absl::StrCat("the pod range ", range.ToString(), " overlaps ", use,
                    "; create the cluster with another --cluster-cidr"));
+}
+
+// Direct routing only speeds traffic up, so a node that cannot use it starts with the overlay.
+absl::Status ChooseDirectSubnet(const Logger& logger, network::NodeLayout* layout) {
+  if (layout->underlay != 0) {
+    SKIFF_ASSIGN_OR_RETURN(layout->direct_subnet, network::LinkSubnetOf(layout->underlay));
+  }
+  if (!layout->direct_subnet && layout->primary) {
+    logger.Warning(
+        "direct routing is not used: this node has no address in a subnet that it shares with "
+        "other machines; give one with --listen or --node-ip");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -126,6 +140,11 @@ absl::StatusOr<network::NodeLayout> Machine::Register(int index, node::NodeOptio
   auto& annotations = kubelet->annotations;
   annotations[api::kUnderlayAddressAnnotation] =
       layout.underlay == 0 ? "" : FormatIpv4(layout.underlay);
+  if (options_.direct_routing) {
+    SKIFF_RETURN_IF_ERROR(ChooseDirectSubnet(Logger(options_.sink, "network"), &layout));
+  }
+  annotations[api::kDirectRoutingAnnotation] =
+      layout.direct_subnet ? layout.direct_subnet->ToString() : "";
   if (preferred) annotations[api::kPreferredPodCidrAnnotation] = preferred->ToString();
   corev1::Node node;
   node.mutable_metadata()->set_name(kubelet->name);

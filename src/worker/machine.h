@@ -26,6 +26,7 @@ struct MachineOptions {
   std::optional<Subnet> preferred_range;
   // The address at which other machines reach this one, or 0 if the cluster is local to it.
   uint32_t underlay = 0;
+  bool direct_routing = false;
 
   // These outlive the machine.
   client::Client* client = nullptr;

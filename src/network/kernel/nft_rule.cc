@@ -151,6 +151,10 @@ NftRule& NftRule::Load(std::initializer_list<NftField> fields) {
   return *this;
 }
 
+NftRule& NftRule::LoadMasked(NftField address, uint32_t mask) {
+  return Load({address}).Mask(htonl(mask));
+}
+
 NftRule& NftRule::AppendRandom(uint32_t modulus) {
   return Expression("numgen", [&] {
     message_.PutBe32(NFTA_NG_DREG, next_register_++).PutBe32(NFTA_NG_MODULUS, modulus);

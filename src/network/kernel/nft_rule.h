@@ -47,7 +47,8 @@ class NftRule {
 
   // Starts a key: the concatenation of these fields. The next lookup uses it.
   NftRule& Load(std::initializer_list<NftField> fields);
-  NftRule& AppendRandom(uint32_t modulus);  // . numgen random mod MODULUS
+  NftRule& LoadMasked(NftField address, uint32_t mask);  // Starts a key: ip daddr & MASK
+  NftRule& AppendRandom(uint32_t modulus);               // . numgen random mod MODULUS
   NftRule& InSet(const std::string& set, NftMatch match = NftMatch::kIs);
   NftRule& VerdictFrom(const std::string& map);         // KEY vmap @MAP
   NftRule& ConnectionMarkFrom(const std::string& map);  // ct mark set KEY map @MAP

@@ -139,6 +139,33 @@ void ProxyTables::Publish(const Frontend& frontend, const Balancing* wanted, Cha
   changes->host_udp |= frontend.protocol == IPPROTO_UDP && (!published || wanted == nullptr);
 }
 
+bool ProxyTables::SetDirectPeers(const std::set<Subnet>& pods) {
+  std::set<uint32_t> bases;
+  for (const Subnet& subnet : pods) bases.insert(subnet.base);
+  return std::exchange(direct_peers_, bases) != bases;
+}
+
+absl::Status ProxyTables::ProgramDirectPeers(bool rebuild, Changes* changes) {
+  if (!node_->layout().direct_subnet) return absl::OkStatus();
+  if (!direct_peers_) {
+    SKIFF_ASSIGN_OR_RETURN(const auto kept, ListNftElements(host_, node_->name(), kDirectPeersSet));
+    direct_peers_.emplace();
+    for (const NftElement& element : kept) direct_peers_->insert(element.key.AddressAt(0));
+  }
+  if (rebuild) programmed_peers_.clear();
+  if (*direct_peers_ == programmed_peers_) return absl::OkStatus();
+  for (const uint32_t base : programmed_peers_) {
+    if (direct_peers_->contains(base)) continue;
+    changes->host.DeleteElement(kDirectPeersSet, NftTuple().Address(base));
+  }
+  for (const uint32_t base : *direct_peers_) {
+    if (programmed_peers_.contains(base)) continue;
+    changes->host.AddElement(kDirectPeersSet, {NftTuple().Address(base)});
+  }
+  programmed_peers_ = *direct_peers_;
+  return absl::OkStatus();
+}
+
 absl::Status ProxyTables::Flush() {
   Changes changes{NftBatch(kNodeTable), NftBatch(node_->name())};
   const bool rebuild = rebuild_ || actions_.size() > programmed_.size() + kSpareActions;
@@ -153,6 +180,7 @@ absl::Status ProxyTables::Flush() {
     for (const auto& [frontend, owners] : owners_) dirty_.insert(frontend);
     changes.udp = changes.host_udp = flushed_ || !node_->created();
   }
+  SKIFF_RETURN_IF_ERROR(ProgramDirectPeers(rebuild, &changes));
   for (const Frontend& frontend : std::exchange(dirty_, {})) {
     // The router address is reserved for entry ports.
     if (frontend.address == node_->layout().router()) continue;

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,6 +24,11 @@ class ProxyTables {
   // Replaces the routes of one object. If several owners have a route with one frontend, a
   // ClusterIP wins, and then the owner whose name sorts first.
   void Set(const std::string& owner, std::vector<PortRoute> routes);
+  // Replaces the pod subnets whose traffic the host forwards without NAT, and returns whether they
+  // have changed. Only for a node with direct routing. Until the first call, the kernel's are kept.
+  bool SetDirectPeers(const std::set<Subnet>& pods);
+  // Returns whether the kernel has those subnets.
+  bool DirectPeersProgrammed() const { return !rebuild_ && direct_peers_ == programmed_peers_; }
   // The next flush replaces both tables, each in one transaction. So does the first flush, and the
   // one after an error. Session affinity is carried over.
   void Invalidate() { rebuild_ = true; }
@@ -37,6 +44,7 @@ class ProxyTables {
   uint32_t ActionNumber(const Balancing& balancing, Changes* changes);
   uint16_t FreeEntryPort(const Frontend& frontend) const;
   bool AffinityHolds(const NftElement& element) const;
+  absl::Status ProgramDirectPeers(bool rebuild, Changes* changes);
   absl::Status Commit(Changes* changes);
   absl::Status DeleteStaleAffinity();
   absl::Status DeleteStaleFlows();
@@ -50,6 +58,7 @@ class ProxyTables {
   std::map<std::string, std::vector<PortRoute>> routes_;
   std::map<Frontend, std::set<std::string>> owners_;
   std::set<Frontend> dirty_;
+  std::optional<std::set<uint32_t>> direct_peers_;
   bool rebuild_ = true;
   bool flushed_ = false;
 
@@ -57,6 +66,7 @@ class ProxyTables {
   std::map<Frontend, Balancing> programmed_;
   std::map<Frontend, uint16_t> entry_ports_;
   std::map<ProxyAction, uint32_t> actions_;
+  std::set<uint32_t> programmed_peers_;
 };
 
 }  // namespace skiff::network

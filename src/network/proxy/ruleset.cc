@@ -110,6 +110,7 @@ void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBat
   batch->ResetTable();
   batch->AddSet({kAddressPortsMap, {kAddress, kProtocol, kPort}, {kAddress, kPort}});
   batch->AddSet({kMachinePortsMap, {kProtocol, kPort}, {kAddress, kPort}});
+  if (node.direct_subnet) batch->AddSet({kDirectPeersSet, {kAddress}});
   // A port on one address, in any node's table, takes precedence over a port on all addresses.
   for (const NftHook hook : {NftHook::kPrerouting, NftHook::kOutput}) {
     const std::string name = hook == NftHook::kOutput ? "output" : "prerouting";
@@ -131,6 +132,13 @@ void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBat
 
   const std::string out = "postrouting";
   batch->AddBaseChain(out, "nat", NftHook::kPostrouting, kSnatPriority);
+  if (node.direct_subnet) {
+    batch->AddRule(out, NftRule()
+                            .InputInterface(host_link)
+                            .LoadMasked(kDestination, node.pods.mask())
+                            .InSet(kDirectPeersSet)
+                            .Accept());
+  }
   batch->AddRule(
       out, NftRule().InputInterface(host_link).OutputInterface(kAnyHostLink, kNot).Masquerade());
   // Replies to these two kinds of client would not pass the host's DNAT otherwise.
@@ -143,14 +151,18 @@ void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBat
   // Forwarding is on, but other machines reach only what is published. No pod may send VXLAN.
   batch->AddBaseChain("forward", "filter", NftHook::kForward, 0);
   batch->AddRule("forward", NftRule()
+                                .DestinationPort(IPPROTO_UDP, kVxlanPort)
+                                .Address(kDestination, {node.router(), 32})
+                                .Drop());
+  if (node.direct_subnet) {
+    batch->AddRule("forward",
+                   NftRule().LoadMasked(kSource, node.pods.mask()).InSet(kDirectPeersSet).Accept());
+  }
+  batch->AddRule("forward", NftRule()
                                 .NewConnection()
                                 .OutputInterface(host_link)
                                 .InputInterface(kAnyHostLink, kNot)
                                 .WasDnatted(kNot)
-                                .Drop());
-  batch->AddRule("forward", NftRule()
-                                .DestinationPort(IPPROTO_UDP, kVxlanPort)
-                                .Address(kDestination, {node.router(), 32})
                                 .Drop());
 }
 

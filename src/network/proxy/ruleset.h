@@ -23,6 +23,9 @@ inline constexpr char kAffinityMap[] = "affinity";    // client . frontend : bac
 inline constexpr char kAddressPortsMap[] = "address_ports";  // frontend : entry
 inline constexpr char kMachinePortsMap[] = "machine_ports";  // protocol . port : entry
 
+// With direct routing, the host's table has the first address of each direct peer's pod subnet.
+inline constexpr char kDirectPeersSet[] = "direct_peers";
+
 // What is done with a new connection. All frontends with the same action share one chain.
 struct ProxyAction {
   uint32_t backends = 0;

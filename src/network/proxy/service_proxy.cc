@@ -70,6 +70,11 @@ void ServiceProxy::Rebuild() {
   ScheduleSync();
 }
 
+bool ServiceProxy::AdmitDirectPeers(const std::set<Subnet>& pods) {
+  if (tables_->SetDirectPeers(pods)) ScheduleSync();
+  return tables_->DirectPeersProgrammed();
+}
+
 void ServiceProxy::OnSlice(const api::ObjectPtr& before, const api::ObjectPtr& now) {
   if (before != nullptr) {
     const std::string service = ServiceKeyOfSlice(*before);

@@ -28,6 +28,9 @@ class ServiceProxy {
   void SetBuiltinBackend(const std::string& service, Backend backend);
   // Replaces the tables, after somebody else has changed them.
   void Rebuild();
+  // Has the host's table admit these directly routed pod subnets. Returns whether it does already;
+  // otherwise `programmed` is called later.
+  bool AdmitDirectPeers(const std::set<Subnet>& pods);
 
  private:
   void OnSlice(const api::ObjectPtr& before, const api::ObjectPtr& now);

@@ -8,6 +8,7 @@
 #include "api/node_network.h"
 #include "base/status.h"
 #include "network/kernel/nftables.h"
+#include "network/vxlan/direct_routes.h"
 
 namespace skiff::network {
 namespace {
@@ -27,20 +28,38 @@ bool NodeIsReady(const api::ObjectPtr& node) {
   return ready != nullptr && ready->status() == "True";
 }
 
+// The annotations that say how a node is reached.
 std::string UnderlayOf(const api::Object& node) {
-  const auto found = node.meta().annotations().find(api::kUnderlayAddressAnnotation);
-  return found == node.meta().annotations().end() ? "" : found->second;
+  std::string out;
+  for (const char* key : {api::kUnderlayAddressAnnotation, api::kDirectRoutingAnnotation}) {
+    const auto found = node.meta().annotations().find(key);
+    absl::StrAppend(&out, found == node.meta().annotations().end() ? "" : found->second, " ");
+  }
+  return out;
+}
+
+std::string UnreachableMessage(const OverlayPeer& peer, uint32_t underlay) {
+  if (peer.direct) {
+    return absl::StrCat("Node ", peer.name,
+                        " does not answer through direct routing. Let both hosts forward pod "
+                        "traffic and the link carry pod addresses, or turn direct routing off");
+  }
+  return absl::StrCat("Node ", peer.name, " does not answer through the overlay. Allow UDP port ",
+                      kVxlanPort, " in both directions between ", FormatIpv4(underlay), " and ",
+                      FormatIpv4(peer.endpoint));
 }
 
 }  // namespace
 
 Overlay::Overlay(NodeNamespace* node, NetlinkSocket* netfilter, client::Client* client,
-                 Executor* loop, client::EventRecorder* events, Logger logger)
+                 Executor* loop, client::EventRecorder* events, Logger logger,
+                 AdmitDirect admit_direct)
     : node_(node),
       netfilter_(netfilter),
       loop_(loop),
       events_(events),
       logger_(std::move(logger)),
+      admit_direct_(std::move(admit_direct)),
       nodes_(client, loop, api::ResourceOf<corev1::Node>(),
              {.label_selector = api::kPodNetworkLabel}) {
   nodes_.AddHandler([this](const auto& before, const auto& now) { OnNode(before, now); });
@@ -65,6 +84,10 @@ void Overlay::Rebuild() {
   ScheduleSync();
 }
 
+void Overlay::Resume() {
+  if (std::exchange(waiting_, false)) ScheduleSync();
+}
+
 void Overlay::ScheduleSync() {
   loop_->Cancel(sync_timer_);
   sync_timer_ = loop_->PostAfter(absl::ZeroDuration(), [this] {
@@ -82,12 +105,28 @@ absl::Status Overlay::Sync() {
   std::set<uint32_t> host_addresses;
   for (const LinkAddress& one : assigned) host_addresses.insert(one.address);
   OverlayPlan plan = PlanOverlay(nodes_.In(""), node_->layout(), host_addresses);
+  // A packet that took a direct route too early would leave a masqueraded conntrack entry.
+  waiting_ = !DirectPeersAdmitted(plan.peers);
+  if (waiting_) return absl::OkStatus();
+  // Without the option, only an earlier process can have left direct routes.
+  if (node_->layout().direct_subnet || (rebuild_ && !node_->created())) {
+    SKIFF_ASSIGN_OR_RETURN(direct_link_, SyncDirectRoutes(node_, plan.peers));
+  }
   SKIFF_RETURN_IF_ERROR(Apply(plan.peers));
   for (const std::string& problem : plan.problems) {
     if (!problems_.contains(problem)) Warn("PeerUnreachable", problem);
   }
   problems_ = std::move(plan.problems);
   return absl::OkStatus();
+}
+
+bool Overlay::DirectPeersAdmitted(const std::map<Subnet, OverlayPeer>& peers) {
+  if (!node_->layout().direct_subnet) return true;
+  std::set<Subnet> direct;
+  for (const auto& [pods, peer] : peers) {
+    if (peer.direct) direct.insert(pods);
+  }
+  return admit_direct_(direct);
 }
 
 absl::Status Overlay::Apply(const std::map<Subnet, OverlayPeer>& peers) {
@@ -196,6 +235,12 @@ Route Overlay::HostRoute(const Subnet& pods) const {
 }
 
 absl::Status Overlay::AddPeer(const Subnet& pods, const OverlayPeer& peer) {
+  if (peer.direct) {
+    SKIFF_RETURN_IF_ERROR(RemovePeer(pods));
+    unverified_[pods] = {};
+    ScheduleProbe();
+    return absl::OkStatus();
+  }
   Rtnetlink& inside = node_->inside_routing();
   const uint32_t router = RouterAddress(pods);
   SKIFF_RETURN_IF_ERROR(inside.SetVxlanPeer(device_, {MacFor(router), peer.endpoint, VniOf(pods)}));
@@ -245,11 +290,7 @@ void Overlay::Probe() {
     ++it;
     if (!NodeIsReady(nodes_.Get("/" + peer->second.name))) continue;
     if (attempted && ++state.failures == kProbeFailuresToReport) {
-      Warn("PeerUnreachable",
-           absl::StrCat("Node ", peer->second.name,
-                        " does not answer through the overlay. Allow UDP port ", kVxlanPort,
-                        " in both directions between ", FormatIpv4(node_->layout().underlay),
-                        " and ", FormatIpv4(peer->second.endpoint)));
+      Warn("PeerUnreachable", UnreachableMessage(peer->second, node_->layout().underlay));
     }
     state.attempt =
         node_->inside().Bind(SOCK_STREAM, node_->layout().router(), 0).value_or(UniqueFd());

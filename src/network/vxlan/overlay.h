@@ -11,9 +11,13 @@
 // are sent back to the host. With an address of the host itself the kernel would skip encapsulation
 // and hand the packet to the other namespace with this one's conntrack state attached.
 //
+// A direct peer (direct_routes.h) has none of the three entries, but its VXLAN packets are still
+// accepted: the two nodes do not switch at the same instant.
+//
 // Threads: the loop's.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 
@@ -27,15 +31,23 @@ namespace skiff::network {
 
 class Overlay {
  public:
+  // Returns whether the host forwards these pod subnets without NAT. If not, Resume is called
+  // later.
+  using AdmitDirect = std::function<bool(const std::set<Subnet>&)>;
+
   // Everything given outlives it. `netfilter` is a NETLINK_NETFILTER socket on the host.
   Overlay(NodeNamespace* node, NetlinkSocket* netfilter, client::Client* client, Executor* loop,
-          client::EventRecorder* events, Logger logger);
+          client::EventRecorder* events, Logger logger, AdmitDirect admit_direct);
   ~Overlay();
 
   // Looks at the host's addresses again, which tell which peers are on this machine.
   void ScheduleSync();
   // Programs everything again, after somebody else has changed it.
   void Rebuild();
+  // Continues a sync that has waited for AdmitDirect.
+  void Resume();
+  // The index of the host's link that has the direct routes, or 0.
+  int direct_link() const { return direct_link_; }
   // The index of the VXLAN device, or 0.
   int device() const { return device_; }
 
@@ -43,6 +55,7 @@ class Overlay {
   void OnNode(const api::ObjectPtr& before, const api::ObjectPtr& now);
   absl::Status Sync();
   absl::Status Apply(const std::map<Subnet, OverlayPeer>& peers);
+  bool DirectPeersAdmitted(const std::map<Subnet, OverlayPeer>& peers);
   absl::Status RemoveLeftovers(const std::map<Subnet, OverlayPeer>& peers);
   absl::Status EnsureDevice();
   absl::Status ProgramFilter(const std::map<Subnet, OverlayPeer>& peers);
@@ -58,10 +71,13 @@ class Overlay {
   Executor* const loop_;
   client::EventRecorder* const events_;
   const Logger logger_;
+  const AdmitDirect admit_direct_;
   client::Informer nodes_;
 
   bool rebuild_ = true;
+  bool waiting_ = false;
   int device_ = 0;
+  int direct_link_ = 0;
   std::map<Subnet, OverlayPeer> applied_;
   std::set<uint32_t> accepted_;
   std::set<std::string> problems_;

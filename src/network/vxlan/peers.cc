@@ -4,6 +4,17 @@
 #include "api/node_network.h"
 
 namespace skiff::network {
+namespace {
+
+// Both nodes come to the same answer, so a reply takes the path of its request.
+bool RoutesDirectly(const api::Object& peer, uint32_t underlay, const NodeLayout& own) {
+  const auto published = peer.meta().annotations().find(api::kDirectRoutingAnnotation);
+  if (!own.direct_subnet || published == peer.meta().annotations().end()) return false;
+  const absl::StatusOr<Subnet> theirs = Subnet::Parse(published->second);
+  return theirs.ok() && theirs->Contains(own.underlay) && own.direct_subnet->Contains(underlay);
+}
+
+}  // namespace
 
 OverlayPlan PlanOverlay(const std::vector<api::ObjectPtr>& nodes, const NodeLayout& own,
                         const std::set<uint32_t>& host_addresses) {
@@ -26,7 +37,7 @@ OverlayPlan PlanOverlay(const std::vector<api::ObjectPtr>& nodes, const NodeLayo
       plan.peers[*pods] = {name, RouterAddress(*pods), true};
     } else if (underlay != 0 && !host_addresses.contains(underlay)) {
       if (own.underlay != 0) {
-        plan.peers[*pods] = {name, underlay, false};
+        plan.peers[*pods] = {name, underlay, false, RoutesDirectly(*node, underlay, own)};
       } else {
         plan.problems.insert(
             absl::StrCat("Node ", name,

@@ -17,6 +17,7 @@ struct OverlayPeer {
   std::string name;
   uint32_t endpoint = 0;  // The destination of the outer packets.
   bool same_machine = false;
+  bool direct = false;  // The endpoint is the gateway to its pods, and nothing is encapsulated.
   bool operator==(const OverlayPeer&) const = default;
 };
 
