@@ -100,6 +100,14 @@ void skiff_options_set_cluster_domain(skiff_options* options, const char* domain
   if (options != nullptr) Set(options, &options->options.cluster_domain, domain, "");
 }
 
+void skiff_options_set_devices(skiff_options* options, const char* path) {
+  if (options != nullptr) Set(options, &options->options.devices, path, "");
+}
+
+void skiff_options_set_direct_routing(skiff_options* options, int enabled) {
+  if (options != nullptr) options->options.direct_routing = enabled != 0;
+}
+
 void skiff_options_set_registries(skiff_options* options, const char* path) {
   if (options != nullptr) Set(options, &options->options.registries, path, "");
 }

@@ -174,6 +174,16 @@ SKIFF_API void skiff_options_set_cluster_domain(skiff_options* options, const ch
  * missing and INVALID if it is malformed. NULL or "": none. */
 SKIFF_API void skiff_options_set_registries(skiff_options* options, const char* path);
 
+/* A YAML file of extended resources and their device files (docs/devices.md), which the cluster's
+ * first node or the worker offers. The path is copied; opening reads the file, and returns
+ * NOT_FOUND if it is missing and INVALID if it is malformed or a device is missing. NULL or "":
+ * none. */
+SKIFF_API void skiff_options_set_devices(skiff_options* options, const char* path);
+
+/* If not 0, the cluster's nodes or the worker send pod traffic without encapsulation to nodes on
+ * the same link that also have this option. Default: 0. */
+SKIFF_API void skiff_options_set_direct_routing(skiff_options* options, int enabled);
+
 /* Frees *options and sets it to NULL. NULL and *NULL are ignored. */
 SKIFF_API void skiff_options_free(skiff_options** options);
 

@@ -19,6 +19,8 @@ absl::StatusOr<skiff::WorkerOptions> WorkerOptionsOf(const skiff_options& given)
   skiff::WorkerOptions out = given.worker;
   out.data_dir = given.options.data_dir;
   out.registries = given.options.registries;
+  out.devices = given.options.devices;
+  out.direct_routing = given.options.direct_routing;
   out.verbosity = given.options.verbosity;
   if (given.runtime == "fake") {
     out.runtime = skiff::RuntimeKind::kFake;

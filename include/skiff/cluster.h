@@ -112,6 +112,12 @@ struct ClusterOptions {
   // A file in the format of k3s' registries.yaml, read at the start: mirrors, private CAs and
   // credentials for image pulls. Empty: none.
   std::string registries;
+
+  // A YAML file of extended resources and their device files (docs/devices.md), read at the start.
+  // The first node offers them. Empty: none.
+  std::string devices;
+  // Sends pod traffic without encapsulation to nodes on the same link that also have this option.
+  bool direct_routing = false;
 };
 
 struct WatchEvent {

@@ -47,6 +47,9 @@ struct WorkerOptions {
   // Of the node's certificates, which renew themselves. Zero means the maximum, one year.
   absl::Duration certificate_lifetime = absl::ZeroDuration();
   LogVerbosity verbosity = LogVerbosity::kSilent;
+  // As ClusterOptions::devices and ClusterOptions::direct_routing.
+  std::string devices;
+  bool direct_routing = false;
 };
 
 class SKIFF_EXPORT Worker {

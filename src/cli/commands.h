@@ -29,6 +29,8 @@ struct DevOptions {
   std::string service_node_port_range;
   std::string cluster_domain;
   std::string registries;
+  std::string devices;
+  bool direct_routing = false;
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);

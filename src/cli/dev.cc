@@ -46,6 +46,8 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.service_node_port_range = options.service_node_port_range;
   out.cluster_domain = options.cluster_domain;
   out.registries = options.registries;
+  out.devices = options.devices;
+  out.direct_routing = options.direct_routing;
   out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
   return out;
 }

@@ -81,6 +81,13 @@ CLI::App* AddClient(CLI::App& app, Arguments& args, const char* name, const char
 
 constexpr char kRegistriesHelp[] = "Registry mirrors, CAs and credentials, as k3s' registries.yaml";
 
+void AddMachineOptions(CLI::App* command, std::string* devices, bool* direct_routing) {
+  command->add_option("--devices", *devices,
+                      "YAML file of extended resources and their device files");
+  command->add_flag("--direct-routing", *direct_routing,
+                    "Do not encapsulate pod traffic to nodes on the same link");
+}
+
 void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   command->add_option("--nodes", options->nodes, "Nodes here; 0: the control plane only");
   command->add_option("--listen", options->listen,
@@ -93,6 +100,7 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   command->add_option("--runtime", options->runtime,
                       "linux, process or fake: for pods that name none");
   command->add_option("--registries", options->registries, kRegistriesHelp);
+  AddMachineOptions(command, &options->devices, &options->direct_routing);
   command->add_option("--cluster-cidr", options->cluster_cidr,
                       "IPv4 range of pod addresses (a free 10.N.0.0/16)");
   command->add_option("--service-cidr", options->service_cidr,
@@ -147,6 +155,7 @@ void AddWorkers(CLI::App& app, Arguments& args) {
   node->add_option("--runtime", options.runtime, "For pods that name none")
       ->check(CLI::IsMember({"linux", "process", "fake"}));
   node->add_option("--registries", options.registries, kRegistriesHelp);
+  AddMachineOptions(node, &options.devices, &options.direct_routing);
   node->add_option("--certificate-lifetime", options.certificate_lifetime,
                    "Of the node's certificates, which renew themselves");
   node->add_flag("--stop-pods", options.stop_pods, "Remove the pods and their network on exit");

@@ -46,6 +46,8 @@ absl::StatusOr<WorkerOptions> WorkerOptionsOf(const NodeCommandOptions& given) {
   out.name = given.name;
   out.node_ip = given.node_ip;
   out.registries = given.registries;
+  out.devices = given.devices;
+  out.direct_routing = given.direct_routing;
   for (const std::string& label : given.labels) {
     const size_t equals = label.find('=');
     if (equals == std::string::npos) {

@@ -17,6 +17,8 @@ struct NodeCommandOptions {
   std::vector<std::string> labels;  // KEY=VALUE
   std::string runtime = "linux";
   std::string registries;
+  std::string devices;
+  bool direct_routing = false;
   std::string certificate_lifetime = "8760h";
   bool stop_pods = false;
   bool verbose = false;

@@ -88,6 +88,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     nodes.custom_runtimes = options_.extensions.runtimes;
     nodes.api_in_pods = api_in_pods_;
     nodes.registries_file = options_.registries;
+    nodes.devices_file = options_.devices;
+    nodes.direct_routing = options_.direct_routing;
     nodes.network = network_;
     nodes.reached_at = ReachedAt();
     if (virtual_time_ != nullptr) {

@@ -65,6 +65,11 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
   out->sink_ = std::move(sink);
   out->metrics_ = metrics;
   out->loop_ = loops->New("skiff-node");  // First: the destructor stops it.
+  if (out->options_.count == 0 && !out->options_.devices_file.empty()) {
+    return absl::InvalidArgumentError(
+        "option devices: this process runs no node that could offer them; give it one (--nodes 1)");
+  }
+  SKIFF_ASSIGN_OR_RETURN(out->devices_, node::ReadDevicesFile(out->options_.devices_file));
   SKIFF_ASSIGN_OR_RETURN(out->images_, OpenImages(out->options_.home));
   SKIFF_ASSIGN_OR_RETURN(out->puller_,
                          MakePuller(out->images_.get(), out->options_.registries_file));
@@ -91,6 +96,7 @@ node::NodeOptions LocalNodes::Describe(int index) const {
     node.name = options_.worker_name;
     node.host_ip = options_.reached_at;
   }
+  if (index == 0) node.devices = devices_;
   node.labels = options_.labels;
   node.annotations = options_.annotations;
   node.state_dir = absl::StrCat(options_.home, "/nodes/", node.name);
@@ -132,6 +138,7 @@ absl::Status LocalNodes::OpenMachine() {
     machine.preferred_range = Subnet{10U << 24 | static_cast<uint32_t>(octet) << 16, 16};
   }
   machine.underlay = worker::UnderlayAddressFor(options_.reached_at);
+  machine.direct_routing = options_.direct_routing;
   machine.client = client_;
   machine.kubelet_loop = loop_->uv();
   machine.pool = loops_->pool();

@@ -48,6 +48,8 @@ struct LocalNodesOptions {
   int64_t disk_bytes = 0;
   std::vector<CustomRuntime> custom_runtimes;
   std::string registries_file;
+  std::string devices_file;
+  bool direct_routing = false;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
   api::ClusterNetwork network;
   std::string reached_at;  // The host part of this server's address; empty if it has none.
@@ -139,6 +141,7 @@ class LocalNodes final : public client::NodeDirectory {
   absl::StatusOr<One*> Living(const std::string& name);
 
   LocalNodesOptions options_;
+  node::DeviceConfig devices_;  // The first node offers them all.
   client::Client* client_ = nullptr;
   Loops* loops_ = nullptr;
   std::shared_ptr<LogSink> sink_;

@@ -12,6 +12,8 @@ TEST(NullOptionsAndHandlesAreIgnored) {
   skiff_options_set_service_cidr(NULL, "x");
   skiff_options_set_service_node_port_range(NULL, "x");
   skiff_options_set_registries(NULL, "x");
+  skiff_options_set_devices(NULL, "x");
+  skiff_options_set_direct_routing(NULL, 1);
   skiff_options_set_cluster_domain(NULL, "x");
   skiff_options_set_verbosity(NULL, 1);
   skiff_options_free(NULL);

@@ -57,6 +57,8 @@ _FUNCTIONS = {
     "skiff_options_set_service_node_port_range": (None, _V, _S),
     "skiff_options_set_cluster_domain": (None, _V, _S),
     "skiff_options_set_registries": (None, _V, _S),
+    "skiff_options_set_devices": (None, _V, _S),
+    "skiff_options_set_direct_routing": (None, _V, ctypes.c_int),
     "skiff_options_set_verbosity": (None, _V, _I),
     "skiff_options_free": (None, _PV),
     "skiff_cluster_open": (_I, _V, _PV, _PV),

@@ -63,6 +63,9 @@ class Cluster(Members, Embedded):
     registries: a file in the format of k3s' registries.yaml, with mirrors, private CAs and
     credentials for image pulls.
 
+    devices: a YAML file of extended resources and their device files, which the first node offers.
+    direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
+
     Any thread may call, any number at once; the interpreter's lock is not held meanwhile, and waits
     heed Ctrl-C. A timeout is in seconds, None being for ever; when it has passed, TimeoutError says
     what the object is like instead. Failures are SkiffErrors, one class a code.
@@ -78,7 +81,8 @@ class Cluster(Members, Embedded):
                  members: int = 1, cluster_cidr: str | None = None,
                  service_cidr: str | None = None, service_node_port_range: str | None = None,
                  cluster_domain: str | None = None,
-                 registries: str | os.PathLike[str] | None = None):
+                 registries: str | os.PathLike[str] | None = None,
+                 devices: str | os.PathLike[str] | None = None, direct_routing: bool = False):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -103,6 +107,9 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_cluster_domain(options, _text(cluster_domain))
             lib.skiff_options_set_registries(
                 options, _text(None if registries is None else os.fsencode(registries)))
+            lib.skiff_options_set_devices(
+                options, _text(None if devices is None else os.fsencode(devices)))
+            lib.skiff_options_set_direct_routing(options, int(direct_routing))
             set_member(options, member)
             set_options(options, clock, seed, permute_order, controllers_off, members)
             callbacks = extend.add(options, controllers, admission, runtimes)

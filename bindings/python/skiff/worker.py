@@ -37,13 +37,16 @@ class Worker:
     data_dir holds the node's key, images and pods. server ("https://HOST:PORT") and token (from
     create_join_token) are needed for the first join. name defaults to the host's, and node_ip to
     the address that reaches the server. runtime is "linux", "process" or "fake". verbosity sets the
-    log lines on standard error, from 0 (none) to 4. registries is a file as for Cluster.
+    log lines on standard error, from 0 (none) to 4. registries, devices and direct_routing are as
+    for Cluster.
     """
 
     def __init__(self, data_dir: str | os.PathLike[str], server: str | None = None,
                  token: str | None = None, *, name: str | None = None, node_ip: str | None = None,
                  labels: Mapping[str, str] | None = None, runtime: str = "linux",
-                 registries: str | os.PathLike[str] | None = None, verbosity: int = 0) -> None:
+                 registries: str | os.PathLike[str] | None = None, verbosity: int = 0,
+                 devices: str | os.PathLike[str] | None = None,
+                 direct_routing: bool = False) -> None:
         pointer, error = ctypes.c_void_p(), ctypes.c_void_p()
         options = ctypes.c_void_p(lib.skiff_options_new())
         if not options.value:
@@ -57,6 +60,9 @@ class Worker:
             lib.skiff_options_set_runtime(options, text(runtime))
             if registries is not None:
                 lib.skiff_options_set_registries(options, text(os.fsencode(registries)))
+            if devices is not None:
+                lib.skiff_options_set_devices(options, text(os.fsencode(devices)))
+            lib.skiff_options_set_direct_routing(options, int(direct_routing))
             lib.skiff_options_set_verbosity(options, number(verbosity, 32))
             code = lib.skiff_worker_open(options, ctypes.byref(pointer), ctypes.byref(error))
         finally:

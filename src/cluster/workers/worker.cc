@@ -44,7 +44,7 @@ absl::Status CheckWorkerOptions(const WorkerOptions& options) {
         "the node IP \"", options.node_ip, "\" is not an IPv4 address of this machine: choose one ",
         "that `ip address` shows, or leave it out to use the one that reaches the server"));
   }
-  return absl::OkStatus();
+  return node::ReadDevicesFile(options.devices).status();
 }
 
 // Returns the stored identity with the options applied, or one that still lacks its certificates.
@@ -159,6 +159,8 @@ class JoinedWorker final : public Worker {
         node.network,
         api::ClusterNetwork::Decode(identity_.enrollment.settings[client::kNetworkSetting]));
     node.registries_file = options_.registries;
+    node.devices_file = options_.devices;
+    node.direct_routing = options_.direct_routing;
     node.cluster_images = [this](const ImageReference& image, runtime::ImageStore* store,
                                  http::Cancellation* cancellation) {
       return FetchImageFromServers(link_->image_servers(), image, store, cancellation);
