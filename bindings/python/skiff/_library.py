@@ -32,8 +32,11 @@ def _load() -> ctypes.CDLL:
             return ctypes.CDLL(path)
         except OSError as error:
             tried.append(f"{path} ({error})")
-    raise ImportError("libskiff.so was not found; set SKIFF_LIBRARY to its path. Tried: "
-                      + "; ".join(tried))
+    raise ImportError(
+        "libskiff.so was not found, or cannot be loaded. Install the skiff-k8s wheel, which "
+        "includes it (`ninja -C build wheel` in Skiff's source tree makes one), or build it with "
+        "`sh tools/setup.sh libskiff` and set SKIFF_LIBRARY to its path. Tried: "
+        + "; ".join(tried))
 
 
 lib = _load()
