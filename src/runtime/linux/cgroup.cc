@@ -171,7 +171,11 @@ std::vector<Cgroups::View> Cgroups::Views() const {
   }
   // The JVM ignores every v1 limit unless cpuset is mounted too.
   if (separate_cpuset_) out.push_back({"/sys/fs/cgroup/cpuset", "cgroup", "cpuset"});
-  out.push_back({"/sys/fs/cgroup/unified", "cgroup2", ""});
+  // Programs that find a cgroup2 mount look for their limits there, so a container sees one only
+  // if it can hold them.
+  if (!v1_.contains("cpu") || !v1_.contains("memory")) {
+    out.push_back({"/sys/fs/cgroup/unified", "cgroup2", ""});
+  }
   return out;
 }
 
