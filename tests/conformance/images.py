@@ -95,7 +95,10 @@ def _images(programs, source):
     for pet in ("kitten", "nautilus"):
         picture = _layer({"www/data.json": (json.dumps({"image": f"{pet}.jpg"}), 0o644)})
         yield f"{pet}:1.7", [shell, picture], {"Entrypoint": "httpd -f -p 80 -h /www".split()}
-    for name in ("busybox:1.37.0-1", "perl:5.26", "jessie-dnsutils:1.7"):
+    # One spec expects the wording of busybox's /bin/sh. Those on variables find `sh` by PATH.
+    ash = _layer({}, {"bin/sh": "busybox", "usr/bin/sh": "/bin/bash"})
+    yield "busybox:1.37.0-1", [shell, ash], {"Cmd": ["sh"]}
+    for name in ("perl:5.26", "jessie-dnsutils:1.7"):
         yield name, [shell], {"Cmd": ["sh"]}
     yield "nonroot:1.4", [shell], {"Entrypoint": ["id"], "User": "1234"}
     yield "nonewprivs:1.3", [shell, setuid], {"Entrypoint": ["/nonewprivs"]}
