@@ -186,12 +186,20 @@ class Layers(unittest.TestCase):
     def test_a_tar_without_its_padding(self):
         self.assertEqual(self.sees("cat /x", tar(file("x", b"end"))[:515], b""), ["end"])
 
+    def test_omitted_parents_as_deep_as_a_path_can_be(self):
+        deep = "/d" * 2040
+        layer = tar(symlink("a", "b"), file(f"a{deep}/x"), file(f"c{deep}/x"))
+        self.skiff.load(Image(BASE, layer), "deep:v1")
+        self.assertIn("docker.io/library/deep:v1", self.skiff.names())
+        self.skiff.run("image", "rm", "deep:v1")  # Python cannot remove a tree that deep.
+
     def test_bad_entries_are_refused_by_name(self):
         for entry, words in [
             (file("a/.wh."), "names nothing"),
             (file("a", uid=1 << 32), "range"),
             (hardlink("a", "bin/busybox"), "not in the same layer"),
             (file("a/../../b"), "outside"),
+            (file("a/" * 2100 + ".wh.b"), "longer than 4095 bytes"),
         ]:
             self.assertIn(
                 words,

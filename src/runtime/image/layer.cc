@@ -61,6 +61,11 @@ class Unpacker {
 
   absl::Status Add(archive* reader, archive_entry* entry) {
     SKIFF_ASSIGN_OR_RETURN(const std::string name, CleanTarName(archive_entry_pathname(entry)));
+    if (SplitLeaf(name).first.size() >= PATH_MAX) {
+      return absl::InvalidArgumentError(absl::StrCat("entry \"", name.substr(0, 100),
+                                                     "...\": its path is longer than ",
+                                                     PATH_MAX - 1, " bytes"));
+    }
     absl::Status status = AddNamed(reader, entry, name);
     return status.ok() ? status : Annotate(status, absl::StrCat("entry \"", name, "\""));
   }
@@ -141,21 +146,37 @@ class Unpacker {
   }
 
   // Opens a directory inside the root, making what is missing (some archives leave parents out).
+  // Only dangling links recurse: a frame for each level of a deep path would overflow the stack.
   absl::StatusOr<UniqueFd> OpenDirectory(const std::string& path, int links) {
     auto found = OpenIn(path);
     if (!absl::IsNotFound(found.status()) || links > kMaxDanglingLinks) return found;
-    const auto [dir, leaf] = SplitLeaf(path);
-    SKIFF_ASSIGN_OR_RETURN(const UniqueFd parent, OpenDirectory(dir, links));
-    char target[PATH_MAX];
-    if (const ssize_t n = readlinkat(parent.get(), leaf.c_str(), target, sizeof target); n > 0) {
-      const auto resolved = (std::filesystem::path("/" + dir) / std::string(target, target + n));
-      SKIFF_ASSIGN_OR_RETURN(const std::string clean,
-                             CleanTarName(resolved.lexically_normal().c_str()));
-      SKIFF_RETURN_IF_ERROR(OpenDirectory(clean, links + 1).status());
-    } else if (!MakeImplicitDirectory(parent.get(), leaf, path)) {
-      return ErrnoStatus(errno, path);
+    SKIFF_ASSIGN_OR_RETURN(UniqueFd parent, OpenIn(""));
+    std::string walked;
+    for (const absl::string_view part : absl::StrSplit(path, '/')) {
+      absl::StrAppend(&walked, walked.empty() ? "" : "/", part);
+      auto next = OpenIn(walked);
+      if (absl::IsNotFound(next.status())) {
+        SKIFF_RETURN_IF_ERROR(MakeMissingDirectory(parent.get(), walked, links));
+        next = OpenIn(walked);
+      }
+      SKIFF_ASSIGN_OR_RETURN(parent, std::move(next));
     }
-    return OpenIn(path);
+    return parent;
+  }
+
+  // Makes the directory `path` in `parent`, or its target if it is a dangling link.
+  absl::Status MakeMissingDirectory(int parent, const std::string& path, int links) {
+    const auto [dir, leaf] = SplitLeaf(path);
+    char target[PATH_MAX];
+    const ssize_t n = readlinkat(parent, leaf.c_str(), target, sizeof target);
+    if (n <= 0) {
+      return MakeImplicitDirectory(parent, leaf, path) ? absl::OkStatus()
+                                                       : ErrnoStatus(errno, path);
+    }
+    const auto resolved = (std::filesystem::path("/" + dir) / std::string(target, target + n));
+    SKIFF_ASSIGN_OR_RETURN(const std::string clean,
+                           CleanTarName(resolved.lexically_normal().c_str()));
+    return OpenDirectory(clean, links + 1).status();
   }
 
   absl::Status RemoveAt(int parent, const std::string& leaf) {

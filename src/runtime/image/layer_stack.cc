@@ -22,6 +22,8 @@ namespace skiff::runtime {
 namespace {
 
 constexpr int kMaxSymlinks = 40;
+// Correcting omitted parents takes time by the cube of their depth, under the store's lock.
+constexpr int kMaxCorrectedDepth = 64;
 
 // One name of the tree, as the paths in the layers that contribute to it, highest first. Only
 // directories have more than one.
@@ -153,6 +155,7 @@ absl::StatusOr<bool> BuildParentsLayer(const std::vector<std::string>& layer_dir
   for (const std::string& layer : layer_dirs) {
     const std::string list = ReadWholeFile(layer + ".implicit").value_or("");
     for (const absl::string_view name : absl::StrSplit(list, '\0', absl::SkipEmpty())) {
+      if (std::count(name.begin(), name.end(), '/') >= kMaxCorrectedDepth) continue;
       if (&layer != &layer_dirs.front()) names.emplace(name);
       implicit.insert(absl::StrCat(layer, "/", name));
     }
