@@ -54,10 +54,15 @@ void AddSecurity(const corev1::Pod& pod, const corev1::Container& container,
 }
 
 // Objects are shown, not changed: kubelet mounts these read-only whatever the pod says.
-bool IsReadOnly(const corev1::Volume& volume) {
+bool HoldsApiObjects(const corev1::Volume& volume) {
   const corev1::VolumeSource& source = volume.volume_source();
   return source.has_config_map() || source.has_secret() || source.has_downward_api() ||
-         source.has_projected() || source.persistent_volume_claim().read_only() ||
+         source.has_projected();
+}
+
+bool IsReadOnly(const corev1::Volume& volume) {
+  const corev1::VolumeSource& source = volume.volume_source();
+  return HoldsApiObjects(volume) || source.persistent_volume_claim().read_only() ||
          source.nfs().read_only();
 }
 
@@ -124,7 +129,8 @@ absl::Status MakeNestedMountPoint(const runtime::Mount& parent, const runtime::M
 absl::Status MakeNestedMountPoints(const corev1::Pod& pod, const corev1::Container& container,
                                    const std::vector<runtime::Mount>& mounts) {
   for (const corev1::Volume& volume : pod.spec().volumes()) {
-    if (!IsReadOnly(volume)) continue;
+    // In any other volume, a link that a pod has made would lead to the host's files.
+    if (!HoldsApiObjects(volume)) continue;
     for (int i = 0; i < container.volume_mounts_size(); ++i) {
       const corev1::VolumeMount& mount = container.volume_mounts(i);
       const bool whole = mount.sub_path().empty() && mount.sub_path_expr().empty();

@@ -145,6 +145,20 @@ class Volumes(support.KubectlTest):
         self.assertEqual(outside.stat().st_gid, os.getegid())
         self.assertIn("Read-only", self.run_in("viewer", "echo x > /data/x", code=1))
 
+    def test_a_mount_below_a_read_only_claim_creates_nothing_on_the_host(self):
+        outside = self.host_directory("beyond")
+        self.apply(claim("linked"))
+        self.create(pod("linker", "linked"))
+        (self.directory_of("linked") / "link").symlink_to(outside)
+        nested = pod("nested", {"persistentVolumeClaim": {"claimName": "linked", "readOnly": True}},
+                     restartPolicy="Never")
+        nested["spec"]["volumes"].append({"name": "cache", "emptyDir": {}})
+        nested["spec"]["containers"][0]["volumeMounts"].append(
+            {"name": "cache", "mountPath": "/data/link/cache"})
+        self.create(nested)
+        self.assertEqual(list(outside.iterdir()), [])
+        self.run_in("nested", f"echo x > /data/link/cache/file; cat {outside}/cache/file")
+
     def test_a_host_path_volume(self):
         self.apply(volume("host", hostPath={"path": f"{self.directory}/made"}),
                    claim("host", storageClassName="", volumeName="host"))
