@@ -21,6 +21,8 @@ constexpr size_t kMostTcpConnections = 256;
 constexpr absl::Duration kTcpIdleTimeout = absl::Seconds(10);
 constexpr absl::Duration kAcceptRetryDelay = absl::Milliseconds(100);
 
+}  // namespace
+
 // The two ends of a UDP query. The response must come from the address that the query went to, or
 // conntrack does not translate it back; IP_PKTINFO carries that address.
 struct UdpPeer {
@@ -43,8 +45,6 @@ struct UdpPeer {
     std::memset(control + CMSG_LEN(0) + offsetof(in_pktinfo, ipi_ifindex), 0, sizeof(int));
   }
 };
-
-}  // namespace
 
 struct Listener::Batch {
   struct Slot {
