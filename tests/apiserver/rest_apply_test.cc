@@ -156,12 +156,12 @@ TEST_CASE("ScalesAreAppliedToWhatTheyScale") {
 
 TEST_CASE("AnApplyCreatesAndThenChangesWhatItSays") {
   SimServer api;
-  auto made = Apply<corev1::ConfigMap>(&api, "a", "kubectl", MapYaml("{x: \"1\", y: \"1\"}"));
+  auto made = Apply<corev1::ConfigMap>(&api, "a", "kubectl", MapYaml("{x: \"1\", 'y': \"1\"}"));
   REQUIRE(made.ok());
   CHECK(made->created);
   CHECK(Owners(*made->object) == R"(kubectl Apply {"f:data":{"f:x":{},"f:y":{}}})");
   api.sim.RunFor(absl::Seconds(60));
-  auto same = Apply<corev1::ConfigMap>(&api, "a", "kubectl", MapYaml("{x: \"1\", y: \"1\"}"));
+  auto same = Apply<corev1::ConfigMap>(&api, "a", "kubectl", MapYaml("{x: \"1\", 'y': \"1\"}"));
   REQUIRE(same.ok());
   CHECK_FALSE(same->created);
   CHECK(same->object->revision() == made->object->revision());
