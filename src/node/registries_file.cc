@@ -49,6 +49,12 @@ absl::StatusOr<bool> RegistriesFlag(const api::JsonValue& object, const std::str
 
 // An entry of Docker's config.json, or the `auth` of registries.yaml.
 absl::StatusOr<runtime::RegistryCredential> DockerCredential(const api::JsonValue& entry) {
+  for (const char* field : {"username", "password", "token"}) {
+    // YAML reads 012345 as a number, and its digits would be lost.
+    const api::JsonValue& value = MemberOrNull(entry, field);
+    if (value.is_null() || value.is_string()) continue;
+    return absl::InvalidArgumentError(absl::StrCat(field, " must be a string: put it in quotes"));
+  }
   runtime::RegistryCredential out;
   out.username = entry.TextOf("username");
   out.password = entry.TextOf("password");

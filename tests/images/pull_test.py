@@ -288,6 +288,7 @@ class Mirrors(PullCase):
             ({"mirrors": {"a.test": {"endpoint": "x"}}}, "mirrors.a.test.endpoint must be"),
             ({"mirrors": {"a.test": {"endpoint": ["ftp://x"]}}}, "not an http or https URL"),
             ({"mirrors": {"a.test": {"rewrite": {"(": "x"}}}}, "mirrors.a.test.rewrite"),
+            ({"configs": {"a.test": {"auth": {"password": 12345}}}}, "password must be a string"),
             ({"configs": {"a.test": {"tls": {"ca_file": "absent"}}}}, "a.test.tls.ca_file"),
         ]:
             self.assertIn(words, self.refused("localhost/a", *self.skiff.registries(content)))
