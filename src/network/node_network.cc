@@ -1,5 +1,6 @@
 #include "network/node_network.h"
 
+#include <linux/fib_rules.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
@@ -63,7 +64,8 @@ class NodeNetwork::Reconciler {
         Watch(node_->inside(), NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, inside_.port(),
               [](const NetlinkReply& change) { return ChangesNftTable(change, kNodeTable); }));
     SKIFF_RETURN_IF_ERROR(
-        Watch(node_->host(), NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE},
+        Watch(node_->host(), NETLINK_ROUTE,
+              {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE},
               node_->host_routing().port(),
               [this](const NetlinkReply& change) { return OnHostChange(change); }));
     return Watch(node_->inside(), NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_NEIGH},
@@ -100,6 +102,10 @@ class NodeNetwork::Reconciler {
   }
 
   bool OnHostChange(const NetlinkReply& change) {
+    // systemd-networkd deletes the rules of other programs when it starts.
+    if (change.type == RTM_DELRULE) {
+      return change.After<fib_rule_hdr>().U32(FRA_FWMARK) == node_->mark();
+    }
     if (change.type == RTM_NEWADDR || change.type == RTM_DELADDR) overlay_.ScheduleSync();
     // A link that comes up gets the route to its subnet back, but not the direct routes.
     if (change.type == RTM_NEWROUTE && node_->layout().direct_subnet &&

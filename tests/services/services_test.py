@@ -111,6 +111,17 @@ class Services(unittest.TestCase):
         for client in self.outside, self.host, self.client:
             reaches(client, "198.51.100.7", 80, "far")
 
+    def test_an_endpoint_on_the_host_may_listen_at_the_external_ip(self):
+        self.addCleanup(EchoServer(self.host, "host", [8081]).close)
+        spec = self.cluster.service("on-host", externalIPs=["192.0.2.1"], ports=[{"port": 8081}])
+        self.cluster.call("POST", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", {
+            "metadata": {"name": "on-host", "labels": {"kubernetes.io/service-name": "on-host"}},
+            "addressType": "IPv4", "ports": [{"name": "", "port": 8081}],
+            "endpoints": [{"addresses": ["192.0.2.1"]}]})
+        reaches(self.client, spec["clusterIP"], 8081, "host")
+        for client in self.outside, self.host, self.client:
+            reaches(client, "192.0.2.1", 8081, "host")
+
     def test_host_ports_come_and_go_with_their_pod(self):
         self.cluster.pod("published", nodeName="node-0", ports=[
             {"containerPort": 8080, "hostPort": 7001},
@@ -139,6 +150,22 @@ class Services(unittest.TestCase):
         listed = self.cluster.node_namespace().sh("nft list table ip skiff")
         self.assertRegex(listed, rf"{self.client.ip} \. {address} \. tcp \. 80 .*{pods[second].ip}")
         self.assertEqual(servers(self.client, address, 80), {second})
+
+    def test_affinity_to_the_only_endpoint_holds_when_another_is_added(self):
+        first = self.cluster.pod("a1", {"app": "grown"})
+        second = self.cluster.pod("a2")
+        address = self.cluster.service("grown", {"app": "grown"},
+                                       sessionAffinity="ClientIP")["clusterIP"]
+        # Each port has its own affinity, so without it one of them would move.
+        ports = range(100, 120)
+        self.cluster.call("PATCH", f"{SERVICES}/grown", {"spec": {"ports": [
+            {"name": f"p{port}", "port": port, "targetPort": 8080} for port in ports]}})
+        for port in ports:
+            reaches(self.client, address, port, first.name)
+        self.cluster.relabel(second, app="grown")
+        node = self.cluster.node_namespace()
+        eventually(lambda: f": {second.ip} . 8080" in node.sh("nft list map ip skiff endpoints"))
+        self.assertEqual({self.client.ask(address, port).server for port in ports}, {first.name})
 
     def test_a_udp_client_that_keeps_its_socket_follows_the_endpoints(self):
         one, two = (self.cluster.pod(name) for name in ("u1", "u2"))
@@ -215,6 +242,11 @@ class Services(unittest.TestCase):
                 reaches(self.outside, "192.0.2.1", node_port(spec, TCP), "far")
                 reaches(self.client, spec["clusterIP"], 80, "far")
                 reaches(self.client, "192.0.2.2", 8080, "gateway")
+
+    def test_a_deleted_routing_rule_comes_back(self):
+        before = set(self.host.sh("ip rule").splitlines())
+        self.host.sh("ip rule del priority 32000")
+        eventually(lambda: set(self.host.sh("ip rule").splitlines()), before)
 
     def test_traffic_flows_while_skiff_is_down(self):
         spec = self.cluster.service("durable", {"at": "far"}, type="NodePort")

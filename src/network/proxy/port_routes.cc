@@ -132,6 +132,13 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
       AddNodeRoutes(frontend, endpoints.cluster, external, node.primary, node, &routes);
     }
   }
+  // An endpoint on the host's network may listen at the frontend itself. The host would send the
+  // packets for it back to the node's namespace, in a loop.
+  for (PortRoute& route : routes) {
+    if (route.internal && route.internal->Has({route.frontend.address, route.frontend.port})) {
+      route.external.reset();
+    }
+  }
   return routes;
 }
 

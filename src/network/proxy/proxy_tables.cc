@@ -27,7 +27,8 @@ NftTuple ValueOf(const Backend& backend) {
 
 ProxyAction ActionOf(const Balancing& balancing) {
   const auto count = static_cast<uint32_t>(balancing.backends.size());
-  return {count, count > 1 ? balancing.affinity_seconds : 0, balancing.drop};
+  // The clients of a single backend are remembered too, and stay with it when others are added.
+  return {count, count > 0 ? balancing.affinity_seconds : 0, balancing.drop};
 }
 
 }  // namespace
