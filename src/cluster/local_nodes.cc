@@ -11,6 +11,7 @@
 #include "base/run_on_loop.h"
 #include "base/status.h"
 #include "cluster/images.h"
+#include "cluster/inherited_pod_cidr.h"
 #include "cluster/pod_network.h"
 #include "worker/machine.h"
 
@@ -36,6 +37,13 @@ int64_t DiskOf(const std::string& home) {
 // Whether containers are made here, by the kernel.
 bool IsReal(RuntimeKind kind) {
   return kind == RuntimeKind::kLinux || kind == RuntimeKind::kProcess;
+}
+
+// The pod subnet that version 0.1 gave the node. That version had no option for the range.
+absl::StatusOr<std::optional<Subnet>> LegacySubnetOf(const LocalNodesOptions& options, int index) {
+  if (!options.network.cluster_cidr.empty()) return std::nullopt;
+  SKIFF_ASSIGN_OR_RETURN(const int octet, PodNetworkOf(options.home, Fnv1a(options.home)));
+  return Subnet{static_cast<uint32_t>(10 << 24 | octet << 16 | index % 256 << 8), 24};
 }
 
 std::string DefaultRuntime(const LocalNodesOptions& options) {
@@ -120,6 +128,12 @@ absl::Status LocalNodes::Add(int index) {
     one.custom_runtimes.push_back(std::make_unique<HostedRuntime>(custom, one.name, loop_.get()));
   }
   if (IsReal(options_.runtime)) {
+    if (options_.worker_name.empty()) {
+      SKIFF_ASSIGN_OR_RETURN(const auto legacy_subnet, LegacySubnetOf(options_, index));
+      SKIFF_RETURN_IF_ERROR(Annotate(
+          CorrectInheritedPodCidr(node.name, node.state_dir, legacy_subnet, client_, loop_.get()),
+          absl::StrCat("replace the pod CIDR of node ", node.name)));
+    }
     SKIFF_RETURN_IF_ERROR(machine_->AddNode(&node));
     node.image_pullers["linux"] = puller_.get();
   } else {

@@ -131,6 +131,16 @@ uint32_t NodeNamespace::mark() const { return MarkOf(name_); }
 
 absl::Status NodeNamespace::InspectHost() {
   SKIFF_ASSIGN_OR_RETURN(const HostNetwork found, HostNetwork::Read(&host_routing_));
+  const auto holder = found.LinkWith(layout_.host_address());
+  if (created_ && holder.ok() && holder->name != name_ &&
+      absl::StartsWith(holder->name, kHostLinkPrefix)) {
+    std::string other = holder->name;
+    std::getline(std::ifstream(OwnerPath(holder->name)), other, '\0');
+    return absl::AlreadyExistsError(absl::StrCat(
+        "the pod subnet ", layout_.pods.ToString(), " of node ", layout_.node_name,
+        " is in use on this machine by the node at ", other,
+        "; stop that cluster with its pods, or create this one with another --cluster-cidr"));
+  }
   if (layout_.underlay != 0) {
     SKIFF_ASSIGN_OR_RETURN(const Link link, found.LinkWith(layout_.underlay));
     mtu_ = std::min(link.mtu, 9000) - kVxlanOverhead;
