@@ -1,6 +1,7 @@
 // Node's actions: what a plan asks for, carried out on the runtime.
 #include <signal.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "absl/cleanup/cleanup.h"
@@ -25,6 +26,21 @@ constexpr absl::Duration kDeviceRetry = absl::Seconds(1);
 constexpr absl::Duration kRemoveRetry = absl::Seconds(5);
 // kubelet lets a postStart hook take as long as it likes; here it holds a thread of the pool.
 constexpr absl::Duration kLongestPostStart = absl::Minutes(10);
+
+// Returns what a container needs to restart while the API server is unreachable. A Secret volume
+// keeps its files when its Secret is missing, unless it is optional: then it would be emptied.
+std::vector<std::string> ReferencesForRestart(corev1::PodSpec spec) {
+  const auto is_optional = [](const corev1::VolumeProjection& part) {
+    return part.secret().optional() || part.config_map().optional();
+  };
+  for (corev1::Volume& volume : *spec.mutable_volumes()) {
+    corev1::VolumeSource* source = volume.mutable_volume_source();
+    if (!source->secret().optional()) source->clear_secret();
+    const auto& parts = source->projected().sources();
+    if (std::none_of(parts.begin(), parts.end(), is_optional)) source->clear_projected();
+  }
+  return ReferencesOf(spec);
+}
 
 }  // namespace
 
@@ -285,17 +301,26 @@ void Node::FetchReferences(const api::ObjectPtr& pod, std::vector<std::string> n
 void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
   const PodPtr pod = Find(uid);
   pod->busy = true;
+  const auto launch = [this, alive = alive_, uid,
+                       plan](const absl::StatusOr<References>& references) {
+    if (!*alive) return;
+    if (!references.ok()) return Postpone(uid, references.status());
+    FetchServices(uid, [this, uid, plan,
+                        references = *references](const absl::StatusOr<Variables>& services) {
+      if (!services.ok()) return Postpone(uid, services.status());
+      FetchClusterDns(uid, [this, uid, plan, references, env = *services] {
+        LaunchContainer(uid, plan, references, env);
+      });
+    });
+  };
   FetchReferences(pod->object, ReferencesOf(pod->object->As<corev1::Pod>().spec()),
-                  [this, alive = alive_, uid, plan](const absl::StatusOr<References>& references) {
-                    if (!*alive) return;
-                    if (!references.ok()) return Postpone(uid, references.status());
-                    FetchServices(uid, [this, uid, plan, references = *references](
-                                           const absl::StatusOr<Variables>& services) {
-                      if (!services.ok()) return Postpone(uid, services.status());
-                      FetchClusterDns(uid, [this, uid, plan, references, env = *services] {
-                        LaunchContainer(uid, plan, references, env);
-                      });
-                    });
+                  [this, alive = alive_, object = pod->object, launch,
+                   restarts = plan.attempt > 0](const absl::StatusOr<References>& references) {
+                    if (!*alive || !restarts || !absl::IsUnavailable(references.status())) {
+                      return launch(references);
+                    }
+                    FetchReferences(object, ReferencesForRestart(object->As<corev1::Pod>().spec()),
+                                    launch);
                   });
 }
 

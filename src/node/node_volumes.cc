@@ -71,27 +71,30 @@ void Node::FetchToken(const api::ObjectPtr& pod, const std::string& name,
   }
   std::vector<client::Write> writes;
   writes.push_back(RequestForToken(*pod, name));
-  client_->Commit(std::move(writes), loop_,
-                  [this, alive = alive_, uid, name, before,
-                   done = std::move(done)](absl::StatusOr<client::WriteResult> result) mutable {
-                    if (!*alive) return;
-                    const PodPtr now = Find(uid);
-                    if (!result.ok())
-                      logger_.Warning("no token for pod %s: %s", uid, result.status().message());
-                    // One that lasts longer than it is used serves for a while yet.
-                    const api::ObjectPtr token = result.ok() ? result->objects[0] : before;
-                    if (now != nullptr && token != nullptr) {
-                      now->tokens[name] = token;
-                      const absl::Duration used = TokenRenewal(*token) - loop_->clock().Now();
-                      loop_->PostAfter(std::max(used, kTokenRetry), [this, alive, uid] {
-                        const PodPtr later = *alive ? Find(uid) : nullptr;
-                        if (later == nullptr || later->object == nullptr) return;
-                        later->stale_volumes = true;
-                        Sync(uid);
-                      });
-                    }
-                    std::move(done)(token);
-                  });
+  client_->Commit(
+      std::move(writes), loop_,
+      [this, alive = alive_, uid, name, before,
+       done = std::move(done)](absl::StatusOr<client::WriteResult> result) mutable {
+        if (!*alive) return;
+        const PodPtr now = Find(uid);
+        if (!result.ok())
+          logger_.Warning("no token for pod %s: %s", uid, result.status().message());
+        // One that lasts longer than it is used serves for a while yet.
+        const api::ObjectPtr token = result.ok() ? result->objects[0] : before;
+        // After a restart without a server, the token in the volume still needs renewal.
+        if (now != nullptr && (token != nullptr || absl::IsUnavailable(result.status()))) {
+          now->tokens[name] = token;
+          const absl::Duration used =
+              token == nullptr ? kTokenRetry : TokenRenewal(*token) - loop_->clock().Now();
+          loop_->PostAfter(std::max(used, kTokenRetry), [this, alive, uid] {
+            const PodPtr later = *alive ? Find(uid) : nullptr;
+            if (later == nullptr || later->object == nullptr) return;
+            later->stale_volumes = true;
+            Sync(uid);
+          });
+        }
+        std::move(done)(token);
+      });
 }
 
 void Node::RefreshVolumes(const std::string& uid) {

@@ -2,6 +2,8 @@
 
 import itertools
 import os
+import pathlib
+import signal
 import subprocess
 import unittest
 
@@ -9,6 +11,8 @@ import lan
 from hosts import TCP, UDP, Answer, server_of
 from machines import PODS, eventually
 from real_cluster import SERVICES, kubectl_support
+
+images = lan.load("images/support.py")
 
 
 class FiveMachines(unittest.TestCase):
@@ -82,6 +86,21 @@ class FiveMachines(unittest.TestCase):
         for pod in self.pods[:2]:
             self.reaches(pod, address, 80, TCP, "b")
 
+    def pod_with_references(self, node):
+        default, meta = "/api/v1/namespaces/default", {"name": "settings"}
+        self.api.call("POST", f"{default}/configmaps",
+                      {"metadata": meta, "data": {"FROM_MAP": "kept"}})
+        self.api.call("POST", f"{default}/secrets",
+                      {"metadata": meta, "stringData": {"key": "kept-secret"}})
+        self.api.call("POST", f"{default}/persistentvolumeclaims", {"metadata": meta, "spec": {
+            "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}})
+        return self.lan.pod(
+            self.api, "crashing", None, nodeSelector={"kubernetes.io/hostname": node},
+            volumes=[{"name": "secret", "secret": {"secretName": "settings"}},
+                     {"name": "data", "persistentVolumeClaim": {"claimName": "settings"}}],
+            container={"envFrom": [{"configMapRef": meta}], "volumeMounts": [
+                {"name": name, "mountPath": f"/{name}"} for name in ("secret", "data")]})
+
     def test_1_everything_reaches_everything(self):
         addresses = {node["metadata"]["name"]: node["status"]["addresses"][0]["address"]
                      for node in self.api.get("/api/v1/nodes")["items"]}
@@ -98,10 +117,35 @@ class FiveMachines(unittest.TestCase):
         for pod in self.pods:
             self.assertIn(pod.marker, self.kubectl(self.servers[2], "exec", pod.name, "--", "env"))
 
+    def test_2_a_copied_image_equals_the_loaded_one(self):
+        file, directory, tar = images.file, images.directory, images.tar
+        lower = tar(directory("t", 0o751, uid=7, gid=8), file("t/gone"), file("t/hidden/old"),
+                    file("t/setuid", b"x", mode=0o4755), file("t/large", os.urandom(3 << 20)),
+                    images.hardlink("t/link", "t/large"), images.symlink("t/to", "/nowhere"),
+                    file("t/" + "é" * 120, b"long name"))
+        upper = tar(file("t/.wh.gone"), file("t/hidden/.wh..wh..opq"), file("t/hidden/new"))
+        archive = self.lan.directory / "layers.tar"
+        archive.write_bytes(images.Image(images.busybox(), lower, upper).archive("layers:v1"))
+        self.servers[0].skiff("image", "load", archive)
+        script = ("find /t | sort | xargs stat -c '%N %a %u %g %F'; stat -c '%h %Y' /t/link;"
+                  "md5sum /t/large")
+        seen = []
+        for node in "s1-node-0", "w1":
+            made = kubectl_support.pod(f"layers-{node}", script, nodeName=node)
+            made["spec"]["containers"][0].update(image="layers:v1", imagePullPolicy="Never")
+            name = self.api.call("POST", PODS, made)["metadata"]["name"]
+            eventually(lambda name=name: self.api.phase(name), "Succeeded")
+            status = self.api.get(f"{PODS}/{name}")["status"]["containerStatuses"][0]
+            seen.append((self.api.get(f"{PODS}/{name}/log"), status["imageID"]))
+        self.assertEqual(seen[0], seen[1])
+        self.assertRegex(seen[1][0], r"(?s)^/t 751 7 8 .*/t/hidden/new .*/t/setuid 4755 ")
+        self.assertNotRegex(seen[1][0], "gone|old")
+
     def test_3_failures_and_restarts_disturb_no_pod(self):
         stream = lan.LongStream(*self.pods[:2])
         self.addCleanup(stream.close)
         w1, w2 = self.workers
+        crashing = self.pod_with_references("w1")
 
         w2.kill()
         stream.assert_flows()
@@ -127,6 +171,14 @@ class FiveMachines(unittest.TestCase):
         w1.kill()
         w1.start()
         self.check_services(self.pods[:2])
+        os.kill(crashing.pid, signal.SIGKILL)
+        again = eventually(lambda: set(lan.pids_with(crashing.marker)) - {crashing.pid}).pop()
+        self.assertIn("FROM_MAP=kept", pathlib.Path(f"/proc/{again}/environ").read_text())
+        self.assertEqual(pathlib.Path(f"/proc/{again}/root/secret/..data/key").read_text(), 
+                         "kept-secret")
+        stored = b"".join(path.read_bytes() for path in (w1.data / "worker").rglob("*")
+                          if path.is_file())
+        self.assertNotIn(b"kept-secret", stored)
         stream.assert_flows()
         for server in self.servers:
             server.host.sh(f"ip route del {cut}")

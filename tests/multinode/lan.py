@@ -1,6 +1,7 @@
 """Hosts on one LAN, each a network namespace with its own `skiff` process and data directory."""
 
 import contextlib
+import importlib.util
 import os
 import pathlib
 import socket
@@ -63,13 +64,13 @@ class Lan:
         finally:
             self.switch.sh(f"ip link set {machine.name} master lan")
 
-    def pod(self, api, name, node):
+    def pod(self, api, name, node, container=(), **spec):
         """A running pod labelled app=NAME with an echo server on port 8080."""
         marker = uuid.uuid4().hex
         made = real_cluster.kubectl_support.pod(name, f"echo I am {name}; exec sleep 1000",
-                                                nodeName=node, restartPolicy="Always")
+                                                nodeName=node, restartPolicy="Always", **spec)
         made["metadata"]["labels"] = {"app": name}
-        made["spec"]["containers"][0]["env"] = [{"name": "MARKER", "value": marker}]
+        made["spec"]["containers"][0].update(container, env=[{"name": "MARKER", "value": marker}])
         api.call("POST", machines.PODS, made)
         machines.eventually(lambda: api.phase(name), "Running")
         pod = real_cluster.Pod(name, machines.eventually(lambda: pid_with(marker)),
@@ -78,6 +79,14 @@ class Lan:
         self.cleanup(pod.close)
         self.cleanup(hosts.EchoServer(pod, name).close)
         return pod
+
+
+def load(path):
+    """Imports a helper of another test folder, several of which are named support.py."""
+    spec = importlib.util.spec_from_file_location(path, TESTS / path)
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
 
 
 def pids_with(marker):

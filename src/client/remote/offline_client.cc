@@ -151,7 +151,8 @@ OfflineClient::OfflineClient(Client* inner, Executor* loop, std::string cache_di
       loop_(loop),
       cache_dir_(std::move(cache_dir)),
       offline_(std::move(offline)),
-      logger_(std::move(logger)) {}
+      logger_(std::move(logger)),
+      objects_(cache_dir_ + "/objects", kMaxRemembered) {}
 
 OfflineClient::~OfflineClient() = default;
 
@@ -175,10 +176,21 @@ absl::StatusOr<api::ObjectPtr> OfflineClient::RememberOrRecall(
       return api::NotFound(resource, key.substr(key.find('/') + 1));
     }
     const auto found = remembered_.find(qualified);
-    return found == remembered_.end() ? result : found->second.result;
+    if (found != remembered_.end()) return found->second.result;
+    if (api::ObjectPtr stored = objects_.Load(resource, key)) return stored;
+    return result;
   }
   if (!result.ok() && !absl::IsNotFound(result.status())) return result;
-  remembered_[qualified] = {result, ++uses_};
+  Remembered& entry = remembered_[qualified];
+  const bool unchanged =
+      result.ok() && entry.result.ok() && (*result)->revision() == (*entry.result)->revision();
+  entry = {result, ++uses_};
+  // The node's Lease changes with every heartbeat, and is of no use without a server.
+  if (!unchanged && &resource != &api::ResourceOf<corev1::Secret>() &&
+      &resource != &api::ResourceOf<coordinationv1::Lease>()) {
+    const absl::Status stored = objects_.Store(resource, key, result.value_or(nullptr));
+    if (!stored.ok()) logger_.Warning("cannot cache %s: %s", qualified, stored.message());
+  }
   if (remembered_.size() > kMaxRemembered) {
     remembered_.erase(absl::c_min_element(remembered_, [](const auto& a, const auto& b) {
       return a.second.last_use < b.second.last_use;

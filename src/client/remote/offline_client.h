@@ -2,8 +2,8 @@
 //
 // Cluster-wide watches (the node's pods, Nodes, Services, EndpointSlices and so on) are mirrored on
 // disk. One that starts during an outage gets the mirror as its initial list, and the differences
-// when a server is back. A Get or List that finds no server is answered from a running watch.
-// Secrets and ConfigMaps that were read before are remembered too, in memory only.
+// when a server is back. A Get or List that finds no server is answered from a running watch, or
+// with the result of the last Get. Those results are on disk too, except for Secrets.
 //
 // Threads: as Client. Everything given outlives it, and it outlives the tasks of `loop`.
 #pragma once
@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "client/client.h"
+#include "client/remote/watch_cache.h"
 
 namespace skiff::client {
 
@@ -55,6 +56,7 @@ class OfflineClient final : public Client {
   // On the loop.
   std::set<std::shared_ptr<MirroredWatch>> watches_;
   std::map<std::string, Remembered> remembered_;
+  ObjectCache objects_;
   uint64_t uses_ = 0;
 };
 

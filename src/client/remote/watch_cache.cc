@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
+#include "base/fnv1a.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "client/informer.h"
@@ -36,6 +37,17 @@ absl::Status WriteCacheFile(const std::string& dir, const std::string& name,
   return absl::OkStatus();
 }
 
+absl::StatusOr<api::ObjectPtr> ReadCacheFile(const api::ResourceInfo& resource,
+                                             const std::string& path) {
+  std::stringstream bytes;
+  bytes << std::ifstream(path, std::ios::binary).rdbuf();
+  return DecodeObject(*resource.prototype, bytes.str());
+}
+
+std::string ObjectFileName(const api::ResourceInfo& resource, const std::string& key) {
+  return absl::StrCat(resource.qualified(), "-", absl::Hex(Fnv1a(key)));
+}
+
 }  // namespace
 
 std::optional<WatchCache::Objects> WatchCache::Load() const {
@@ -45,9 +57,7 @@ std::optional<WatchCache::Objects> WatchCache::Load() const {
   Objects out;
   for (const auto& entry : std::filesystem::directory_iterator(dir_, error)) {
     if (entry.path().filename().string().front() == '.') continue;
-    std::stringstream bytes;
-    bytes << std::ifstream(entry.path(), std::ios::binary).rdbuf();
-    const auto object = DecodeObject(*resource_.prototype, bytes.str());
+    const auto object = ReadCacheFile(resource_, entry.path());
     if (!object.ok()) return std::nullopt;
     api::ObjectPtr& slot = out[Informer::KeyOf(**object)];
     if (slot == nullptr || slot->revision() < (*object)->revision()) slot = *object;
@@ -88,6 +98,35 @@ absl::Status WatchCache::Apply(const WatchEvent& event) {
   const std::string path = absl::StrCat(dir_, "/", event.object->meta().uid());
   if (unlink(path.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
   return InvalidateOnError(ErrnoStatus(errno, path));
+}
+
+ObjectCache::ObjectCache(std::string dir, size_t capacity) : dir_(std::move(dir)) {
+  std::error_code error;
+  std::multimap<std::filesystem::file_time_type, std::string> files;
+  for (const auto& entry : std::filesystem::directory_iterator(dir_, error)) {
+    files.emplace(entry.last_write_time(error), entry.path());
+  }
+  for (; files.size() > capacity; files.erase(files.begin())) unlink(files.begin()->second.c_str());
+}
+
+api::ObjectPtr ObjectCache::Load(const api::ResourceInfo& resource, const std::string& key) const {
+  const auto object =
+      ReadCacheFile(resource, absl::StrCat(dir_, "/", ObjectFileName(resource, key)));
+  return object.ok() && Informer::KeyOf(**object) == key ? *object : nullptr;
+}
+
+absl::Status ObjectCache::Store(const api::ResourceInfo& resource, const std::string& key,
+                                const api::ObjectPtr& object) {
+  const std::string name = ObjectFileName(resource, key);
+  absl::Status status;
+  if (object != nullptr) {
+    std::error_code error;
+    std::filesystem::create_directories(dir_, error);
+    status = WriteCacheFile(
+        dir_, name, api::EncodeProtobuf(object->message(), resource.api_version(), resource.kind));
+  }
+  if (object == nullptr || !status.ok()) unlink(absl::StrCat(dir_, "/", name).c_str());
+  return status;
 }
 
 }  // namespace skiff::client

@@ -38,4 +38,20 @@ class WatchCache {
   const std::string dir_;
 };
 
+// Single objects that were read with Get, in a directory with a file for each.
+class ObjectCache {
+ public:
+  // Removes all but the `capacity` files that were stored last.
+  ObjectCache(std::string dir, size_t capacity);
+
+  // `key` is "NAMESPACE/NAME". Load returns null if there is no readable file; storing null removes
+  // it.
+  api::ObjectPtr Load(const api::ResourceInfo& resource, const std::string& key) const;
+  absl::Status Store(const api::ResourceInfo& resource, const std::string& key,
+                     const api::ObjectPtr& object);
+
+ private:
+  const std::string dir_;
+};
+
 }  // namespace skiff::client
