@@ -20,7 +20,7 @@ import yaml
 from hosts import PATIENCE, EchoServer, Namespace, eventually
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "kubectl"))
-import support as kubectl_support  # noqa: E402
+import support as kubectl_support
 
 SKIFF = os.path.abspath(kubectl_support.SKIFF)
 SERVICES = "/api/v1/namespaces/default/services"
