@@ -88,6 +88,7 @@ class Restriction(unittest.TestCase):
                     {"type": "InternalIP", "address": "192.0.2.5"}]}}),
                 ("POST", "/api/v1/nodes", {"metadata": {"name": "new"}}),
                 ("DELETE", "/api/v1/nodes/mine", None),
+                ("PATCH", "/api/v1/nodes/mine/status", {"status": {"nodeInfo": None}}),
                 ("DELETE", "/skiff/v1/node", None),
                 ("POST", PODS, pod("new", "mine")),
                 ("PATCH", f"{PODS}/mine", label),

@@ -73,6 +73,10 @@ class NodeWriteCheck {
       if (request_.old != nullptr && !AreEqualLists(old.spec().taints(), now->spec().taints())) {
         return "is not allowed to modify taints";
       }
+    } else if (!old.status().node_info().kubelet_version().empty() &&
+               now->status().node_info().kubelet_version().empty()) {
+      // A Node without it counts as a failed join, which the worker may delete with its taints.
+      return "is not allowed to clear its kubelet version";
     }
     if (!AreEqualLists(old.metadata().owner_references(), now->metadata().owner_references())) {
       return "is not allowed to modify ownerReferences";
