@@ -87,6 +87,8 @@ class Join(unittest.TestCase):
                             "--label", "node-role.kubernetes.io/control-plane=")
         self.assert_refused(self.worker("d"), "cannot reach the server.*connection refused",
                             "--server", f"https://127.0.0.1:{free_port()}", *joining[2:])
+        self.assert_refused(self.worker("e"), "missing.yaml", *joining,
+                            "--registries", self.directory / "missing.yaml")
         made = subprocess.run([SKIFF, "token", "create", "--data-dir", self.directory / "none"],
                               capture_output=True, text=True, check=False)
         self.assertIn("holds no cluster", made.stderr)

@@ -19,6 +19,7 @@
 #include "cluster/workers/node_readiness.h"
 #include "cluster/workers/server_link.h"
 #include "cluster/workers/worker_addresses.h"
+#include "node/registries_file.h"
 
 namespace skiff {
 namespace cluster {
@@ -44,6 +45,7 @@ absl::Status CheckWorkerOptions(const WorkerOptions& options) {
         "the node IP \"", options.node_ip, "\" is not an IPv4 address of this machine: choose one ",
         "that `ip address` shows, or leave it out to use the one that reaches the server"));
   }
+  SKIFF_RETURN_IF_ERROR(node::ReadRegistriesFile(options.registries).status());
   return node::ReadDevicesFile(options.devices).status();
 }
 
