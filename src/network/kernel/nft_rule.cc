@@ -220,6 +220,11 @@ NftRule& NftRule::Masquerade() {
   return Expression("masq", [&] { message_.PutBe32(NFTA_MASQ_FLAGS, 0); });
 }
 
+NftRule& NftRule::NoTrack() {
+  message_.Nest(NFTA_LIST_ELEM, [&] { message_.PutString(NFTA_EXPR_NAME, "notrack"); });
+  return *this;
+}
+
 NftRule& NftRule::RejectWithTcpReset() {
   return Expression("reject", [&] { message_.PutBe32(NFTA_REJECT_TYPE, NFT_REJECT_TCP_RST); });
 }

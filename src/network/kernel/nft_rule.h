@@ -59,6 +59,7 @@ class NftRule {
   NftRule& Dnat(uint32_t address);
   NftRule& Snat(uint32_t address);
   NftRule& Masquerade();
+  NftRule& NoTrack();
   NftRule& RejectWithTcpReset();
   NftRule& RejectWithPortUnreachable();
   NftRule& Accept();

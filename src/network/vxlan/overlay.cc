@@ -49,6 +49,21 @@ std::string UnreachableMessage(const OverlayPeer& peer, uint32_t underlay) {
                       FormatIpv4(peer.endpoint));
 }
 
+// The host tracks connections for its NAT rules. Outer packets need none of that, and each inner
+// flow would take an entry.
+void SkipConntrack(uint32_t underlay, NftBatch* batch) {
+  constexpr int kBeforeConntrack = -300;
+  for (const auto& [chain, hook, field] :
+       {std::tuple("untracked_in", NftHook::kPrerouting, NftField::kDestinationAddress),
+        std::tuple("untracked_out", NftHook::kOutput, NftField::kSourceAddress)}) {
+    batch->AddBaseChain(chain, "filter", hook, kBeforeConntrack);
+    batch->AddRule(chain, NftRule()
+                              .DestinationPort(IPPROTO_UDP, kVxlanPort)
+                              .Address(field, {underlay, 32})
+                              .NoTrack());
+  }
+}
+
 }  // namespace
 
 Overlay::Overlay(NodeNamespace* node, NetlinkSocket* netfilter, client::Client* client,
@@ -217,6 +232,7 @@ absl::Status Overlay::ProgramFilter(const std::map<Subnet, OverlayPeer>& peers) 
     batch.AddRule(
         "forward",
         NftRule().DestinationPort(IPPROTO_UDP, kVxlanPort).InputInterface(kAnyHostLink).Drop());
+    if (own.underlay != 0) SkipConntrack(own.underlay, &batch);
   }
   for (const uint32_t address : accepted_) {
     if (!accepted.contains(address)) batch.DeleteElement(kPeersSet, NftTuple().Address(address));
