@@ -20,8 +20,8 @@ using network::NetworkNamespace;
 
 constexpr uint32_t kServerPod = 0x0a630202;  // 10.99.2.2
 constexpr uint16_t kServerPort = 8080;
-constexpr int kRoundTrips = 50'000;
-constexpr size_t kStreamBytes = size_t{1} << 30;
+constexpr int kRoundTrips = 15'000;
+constexpr size_t kStreamBytes = size_t{1} << 29;
 
 // Host N (1 or 2) has the address 192.0.2.N and a pod at 10.99.N.2.
 struct TwoHosts {
@@ -169,7 +169,7 @@ absl::StatusOr<Result> Overlay(const Options& options) {
   std::this_thread::sleep_for(std::chrono::seconds(1));  // Until the nodes have seen each other.
   TcpSamples ours;
   TcpSamples baseline;
-  for (int round = 0; round < options.rounds; ++round) {
+  for (int round = 0; round < 3 * options.rounds; ++round) {
     SKIFF_RETURN_IF_ERROR(ours.Measure(by_skiff));
     SKIFF_RETURN_IF_ERROR(baseline.Measure(by_hand));
   }

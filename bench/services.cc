@@ -1,4 +1,4 @@
-// The Service proxy at scale: new connections a second through ClusterIPs with 10,000 Services
+// The Service proxy at scale: new connections a second through a ClusterIP with 10,000 Services
 // beside one Service, and the time from an endpoint change until traffic follows it.
 #include <fstream>
 #include <thread>
@@ -16,7 +16,7 @@ namespace {
 using network::NetworkNamespace;
 
 constexpr int kManyServices = 10'000;
-constexpr int kConnectionsPerRound = 20'000;
+constexpr int kConnectionsPerRound = 10'000;
 constexpr int kEndpointChanges = 300;
 constexpr uint16_t kFirstPort = 8080;
 constexpr uint16_t kSecondPort = 8081;
@@ -55,13 +55,14 @@ class ServiceCluster {
     return AwaitTraffic(services - 1, first_);
   }
 
-  // One connection at a time, to each Service in turn.
-  absl::StatusOr<double> ConnectionsPerSecond() {
+  // One connection at a time, to each of the last `targets` Services in turn.
+  absl::StatusOr<double> ConnectionsPerSecond(int targets) {
     absl::Status status;
     const double ms = Milliseconds([&] {
       status = client_->Run([&]() -> absl::Status {
         for (int i = 0; i < kConnectionsPerRound; ++i) {
-          SKIFF_ASSIGN_OR_RETURN(UniqueFd client, ConnectTo(ClusterIpOf(i % services_), 80));
+          SKIFF_ASSIGN_OR_RETURN(UniqueFd client,
+                                 ConnectTo(ClusterIpOf(services_ - 1 - i % targets), 80));
           const UniqueFd accepted = AcceptWaiting(first_);
           client.Reset();
         }
@@ -148,9 +149,9 @@ absl::StatusOr<Result> Services(const Options& options) {
   std::vector<double> with_many;
   std::vector<double> with_one;
   std::vector<double> ratios;
-  for (int round = 0; round < options.rounds; ++round) {
-    SKIFF_ASSIGN_OR_RETURN(with_many.emplace_back(), many.ConnectionsPerSecond());
-    SKIFF_ASSIGN_OR_RETURN(with_one.emplace_back(), one.ConnectionsPerSecond());
+  for (int round = 0; round < 3 * options.rounds; ++round) {
+    SKIFF_ASSIGN_OR_RETURN(with_many.emplace_back(), many.ConnectionsPerSecond(1));
+    SKIFF_ASSIGN_OR_RETURN(with_one.emplace_back(), one.ConnectionsPerSecond(1));
     ratios.push_back(with_many.back() / with_one.back());
   }
   std::vector<double> changes;
@@ -158,8 +159,11 @@ absl::StatusOr<Result> Services(const Options& options) {
     SKIFF_ASSIGN_OR_RETURN(changes.emplace_back(),
                            many.EndpointChangeMs(i * (kManyServices / kEndpointChanges)));
   }
+  // Last, because it leaves a conntrack entry for every connection.
+  SKIFF_ASSIGN_OR_RETURN(const double spread, many.ConnectionsPerSecond(kManyServices));
   Result result;
   result.figures = {{"connections_per_second", Quantile(with_many, 0.5)},
+                    {"connections_per_second_to_all_services", spread},
                     {"endpoint_change_p50_ms", Quantile(changes, 0.5)},
                     {"endpoint_change_p99_ms", Quantile(changes, 0.99)}};
   result.peer_name = "one Service";
