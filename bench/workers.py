@@ -64,6 +64,7 @@ class Cluster:
         self.skiff, self.directory, self.stack = skiff, directory, stack
         self.pods: dict[str, tuple[int, str]] = {}  # Process and address, by node.
         self.seen: set[str] = set()
+        self.processes: list[subprocess.Popen[bytes]] = []  # The server, then the workers.
         os.environ.update(HOME=str(directory), KUBECONFIG=str(directory / "kubeconfig"))
         sh(f"mount -t tmpfs run /run; ip link set lo up; ip address add {SERVER}/32 dev lo;"
            "echo 1 > /proc/sys/net/ipv4/ip_forward")
@@ -78,6 +79,7 @@ class Cluster:
         process = self.stack.enter_context(subprocess.Popen(
             ["setpriv", "--pdeathsig", "TERM", *words], stdout=subprocess.PIPE))
         self.stack.callback(process.terminate)
+        self.processes.append(process)
         if process.stdout is None or not process.stdout.readline().startswith(b"ready"):
             raise RuntimeError(f"{words} did not start")
         return process.pid
@@ -173,7 +175,12 @@ def main() -> None:
     skiff, directory, name, count = sys.argv[1:]
     measure = {"join": join, "idle": idle, "mesh": mesh}[name]
     with contextlib.ExitStack() as stack:
-        figures = measure(Cluster(skiff, Path(directory), stack), int(count))
+        cluster = Cluster(skiff, Path(directory), stack)
+        try:
+            figures = measure(cluster, int(count))
+        finally:
+            for worker in cluster.processes[1:]:  # Together: each waits five seconds for its pod.
+                worker.terminate()
     for figure, value in figures.items():
         print(figure, value)
 
