@@ -11,6 +11,7 @@ import urllib.request
 import support
 
 WEB = r"""mkdir -p /tmp/www/there /tmp/www/cgi-bin; cd /tmp/www
+echo '<a href="/there/">' >links.html
 echo hello >index.html; echo there >there/index.html
 printf '#!/bin/sh\necho\nexec /bin/busybox wc -c\n' >cgi-bin/count
 busybox chmod +x cgi-bin/count; exec busybox httpd -f -p 8080 -h /tmp/www"""
@@ -43,6 +44,10 @@ class Proxy(support.KubectlTest):
         cls.addClassCleanup(proxy.communicate)
         cls.addClassCleanup(proxy.kill)
         cls.port = int(re.search(r":(\d+)\s", proxy.stdout.readline())[1])
+
+    def test_links_lead_back_through_the_proxy(self):
+        self.assertEqual(self.kubectl("get", "--raw", f"{PODS}/web/proxy/links.html")[0],
+                         f'<a href="{PODS}/web/proxy/there/">\n')
 
     def test_raw(self):
         for name in ("pods/web", "pods/web:8080", "services/web", "services/web:80"):

@@ -70,8 +70,8 @@ std::string EscapedQuery(absl::string_view query) {
   return out;
 }
 
-// Where a Location of the server's leads a client that sees it through the proxy. One to elsewhere,
-// and one that begins where the client is, stay as they are.
+}  // namespace
+
 std::string ReturnedLocation(const std::string& location, absl::string_view client_host,
                              const ProxyRoute& route) {
   absl::string_view path = location;
@@ -94,8 +94,6 @@ std::string ReturnedLocation(const std::string& location, absl::string_view clie
       host.empty() || host != client_host ? "" : absl::StrCat(scheme, "//", host);
   return absl::StrCat(origin, there ? "" : prefix, path);
 }
-
-}  // namespace
 
 std::string EscapedPath(absl::string_view path) { return PercentEncode(path, "-_.~$&+,/:;=@"); }
 

@@ -36,6 +36,11 @@ bool IsSentInChunks(const Request& request);
 // through the proxy.
 Headers ReturnedHeaders(const Headers& headers, const Request& request, const ProxyRoute& route);
 
+// Where a Location of the server's leads a client that sees it through the proxy. One to elsewhere,
+// and one that begins where the client is, stay as they are.
+std::string ReturnedLocation(const std::string& location, absl::string_view client_host,
+                             const ProxyRoute& route);
+
 // As a URL has it (RFC 3986, 3.3).
 std::string EscapedPath(absl::string_view path);
 

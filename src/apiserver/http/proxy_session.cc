@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
 #include "apiserver/http/answer.h"
+#include "apiserver/http/html_links.h"
 #include "base/status.h"
 #include "base/tls.h"
 #include "http/parser.h"
@@ -27,6 +28,16 @@ constexpr char kRedirected[] =
 
 bool AsksForUpgrade(const Request& request) {
   return request.HeaderHas("connection", "upgrade") && !request.Header("upgrade").empty();
+}
+
+bool IsUncompressedHtml(const Headers& headers) {
+  bool html = false;
+  for (const auto& [name, value] : headers) {
+    if (absl::EqualsIgnoreCase(name, "content-encoding")) return false;
+    html |= absl::EqualsIgnoreCase(name, "content-type") &&
+            absl::StartsWithIgnoreCase(value, "text/html");
+  }
+  return html;
 }
 
 class ProxySession final : public DuplexUser, public std::enable_shared_from_this<ProxySession> {
@@ -164,7 +175,9 @@ class ProxySession final : public DuplexUser, public std::enable_shared_from_thi
   void PassAnswer(bool done) {
     if (!parser_.has_head()) return;
     if (!started_) Start();
-    if (std::string body = parser_.TakeBody(); !body.empty()) ToClient(std::move(body));
+    std::string body = parser_.TakeBody();
+    if (links_ != nullptr) body = links_->Feed(body, done);
+    if (!body.empty()) ToClient(std::move(body));
     if (!done || exchange_ == nullptr) return;
     const auto exchange = exchange_;
     Close();
@@ -182,7 +195,14 @@ class ProxySession final : public DuplexUser, public std::enable_shared_from_thi
     started_ = true;
     const Headers headers = ReturnedHeaders(parser_.headers(), exchange_->request(), place_.route);
     Response head = Head(headers);
-    head.length = parser_.length();
+    if (!place_.route.prefix.empty() && parser_.status() != 206 && IsUncompressedHtml(headers)) {
+      links_ = std::make_unique<HtmlLinkRewriter>(
+          [this, host = std::string(exchange_->request().Header("host"))](const std::string& link) {
+            return ReturnedLocation(link, host, place_.route);
+          });
+    } else {
+      head.length = parser_.length();
+    }
     head.queued_bytes = kMostQueuedBytes;
     const auto exchange = exchange_;  // The answer to HEAD ends with this.
     exchange->Start(std::move(head));
@@ -267,7 +287,8 @@ class ProxySession final : public DuplexUser, public std::enable_shared_from_thi
   std::unique_ptr<TlsSession> tls_;
   std::string early_;  // For the server, until it has keys.
   ResponseParser parser_;
-  Executor::TimerId deadline_ = 0;  // Of the handshake, then of the answer's head.
+  std::unique_ptr<HtmlLinkRewriter> links_;  // Null: the body passes unchanged.
+  Executor::TimerId deadline_ = 0;           // Of the handshake, then of the answer's head.
   bool started_ = false;
 };
 
