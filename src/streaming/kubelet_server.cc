@@ -88,8 +88,8 @@ class ServedStream final : public http::DuplexUser,
 
   void OnFrame(FrameType type, std::string payload) {
     if (process_ == nullptr) return;
-    if (type == FrameType::kData && !process_->Write(std::move(payload))) {
-      channel_->Pause(true);
+    if (type == FrameType::kData) {
+      if (!process_->Write(std::move(payload))) channel_->Pause(true);
     } else if (type == FrameType::kDataEnd) {
       process_->CloseInput();
     } else if (type == FrameType::kResize && payload.size() >= 2 * sizeof(uint16_t)) {

@@ -78,8 +78,8 @@ TEST_CASE("AFullRangeIsAnEventUntilANodeIsDeleted") {
   REQUIRE(full.events.size() == 1);
   CHECK(full.events[0].reason == "CIDRNotAvailable");
   const auto freed = Nodes({{"b", "10.8.1.0/24"}, {"c"}});
-  CHECK(Leases(controllers::PlanPodCidrs(RecordOf(std::move(full)), freed, "")) ==
-        Strings{"c 10.8.0.0/24"});
+  const api::ObjectPtr record = RecordOf(std::move(full));
+  CHECK(Leases(controllers::PlanPodCidrs(record, freed, "")) == Strings{"c 10.8.0.0/24"});
 }
 
 TEST_CASE("PeersAreReachedByTheirUnderlayOrTheirRouter") {

@@ -12,20 +12,20 @@
 #include "head.h"
 
 /* What setns(2) into another mount namespace replaces. */
-struct mount_context {
+struct MountContext {
   int space;
   int root;
   int cwd;
 };
 
-static int save_context(struct mount_context* saved) {
+static int save_context(struct MountContext* saved) {
   saved->space = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
   saved->root = open("/", O_PATH | O_CLOEXEC);
   saved->cwd = open(".", O_PATH | O_CLOEXEC);
   return saved->space < 0 || saved->root < 0 || saved->cwd < 0 ? -1 : 0;
 }
 
-static int restore_context(const struct mount_context* saved) {
+static int restore_context(const struct MountContext* saved) {
   if (setns(saved->space, CLONE_NEWNS) != 0 || fchdir(saved->root) != 0 || chroot(".") != 0 ||
       fchdir(saved->cwd) != 0) {
     return -1;
@@ -37,7 +37,7 @@ static int restore_context(const struct mount_context* saved) {
 }
 
 int create_shared_memory(const char* dir) {
-  struct mount_context saved;
+  struct MountContext saved;
   if (save_context(&saved) != 0 || unshare(CLONE_NEWNS) != 0) return -1;
   int space = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
   if (space < 0 || mount(NULL, "/", NULL, MS_PRIVATE | MS_REC, NULL) != 0 ||
@@ -49,7 +49,7 @@ int create_shared_memory(const char* dir) {
 }
 
 int clone_shared_memory(int space) {
-  struct mount_context saved;
+  struct MountContext saved;
   if (save_context(&saved) != 0 || setns(space, CLONE_NEWNS) != 0) return -1;
   int tree = (int)syscall(SYS_open_tree, AT_FDCWD, "/", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
   return tree >= 0 && restore_context(&saved) == 0 ? tree : -1;
