@@ -32,7 +32,8 @@ TEST_CASE("AVolumeFollowsItsConfigMapWhileThePodRuns") {
   const std::string file = absl::StrCat(world.dir(), "/volumes/", uid, "/v/k");
   REQUIRE(world.Main("p").state().has_running());
   CHECK(Read(file) == "one");
-  REQUIRE(world.disk_runtime().last.mounts.size() == 1);
+  REQUIRE(world.disk_runtime().last.mounts.size() == 2);
+  CHECK(world.disk_runtime().last.mounts[1].target == "/etc/resolv.conf");  // For cluster DNS.
   CHECK(world.disk_runtime().last.mounts[0].target == "/v");
   CHECK(world.disk_runtime().last.mounts[0].read_only);
   world.Put("c", "k", "two");
