@@ -88,6 +88,16 @@ class DirectRouting(unittest.TestCase):
                 eventually(lambda c=client, s=server, k=kind: c.ask(s.ip, 8080, k),
                            (server.name, client.ip))
 
+    def test_a_closed_vxlan_port_is_reported_with_the_remedy(self):
+        closed = self.host_on_the_lan(3)
+        closed.sh("nft 'add table ip wall; add chain ip wall in { type filter hook input "
+                  "priority 0; }; add rule ip wall in udp dport 4789 drop'")
+        self.join("c", closed)
+        remedy = "Allow UDP port 4789 in both directions between 192.0.2.1 and 192.0.2.3"
+        events = "/api/v1/events?fieldSelector=reason=PeerUnreachable"
+        eventually(lambda: any(remedy in one["message"] for one in self.api.get(events)["items"]))
+        self.assertNotIn("Node b does not answer", self.server.log())
+
     def test_pods_services_and_node_ports_need_no_encapsulation(self):
         self.assert_connected(self.near, self.far)
         for host in self.a, self.b:
