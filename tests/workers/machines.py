@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import pathlib
+import random
 import select
 import shutil
 import signal
@@ -33,9 +34,15 @@ def eventually(probe, wanted=True, patience=PATIENCE):
         time.sleep(0.05)
 
 
+_PORTS = iter(random.sample(range(12000, 30000), 1000))
+
+
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        return free.getsockname()[1]
+    """A port below the ephemeral range, so that no outgoing connection takes it meanwhile."""
+    for port in _PORTS:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
+    raise AssertionError("no port is free")
 
 
 def temporary_directory(cleanup):
