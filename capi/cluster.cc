@@ -100,6 +100,19 @@ void skiff_options_set_cluster_domain(skiff_options* options, const char* domain
   if (options != nullptr) Set(options, &options->options.cluster_domain, domain, "");
 }
 
+void skiff_options_set_disable(skiff_options* options, const char* names) {
+  if (options == nullptr) return;
+  try {
+    options->options.disable = {names == nullptr ? "" : names};  // Opening splits the list.
+  } catch (const std::bad_alloc&) {
+    options->out_of_memory = true;
+  }
+}
+
+void skiff_options_set_load_balancer_pool(skiff_options* options, const char* range) {
+  if (options != nullptr) Set(options, &options->options.load_balancer_pool, range, "");
+}
+
 void skiff_options_set_devices(skiff_options* options, const char* path) {
   if (options != nullptr) Set(options, &options->options.devices, path, "");
 }

@@ -169,6 +169,14 @@ SKIFF_API void skiff_options_set_service_cidr(skiff_options* options, const char
 SKIFF_API void skiff_options_set_service_node_port_range(skiff_options* options, const char* range);
 SKIFF_API void skiff_options_set_cluster_domain(skiff_options* options, const char* domain);
 
+/* Options of the built-in add-ons, which are not stored and may change at every start: the
+ * comma-separated names of those to switch off ("ingress", "load-balancer", "metrics",
+ * "network-policy"), and the addresses of LoadBalancer Services as a CIDR or "FIRST-LAST". The
+ * string is copied. NULL or "": none is off; load balancers use the nodes' addresses.
+ * skiff_cluster_open returns INVALID for an unknown name or a malformed range. */
+SKIFF_API void skiff_options_set_disable(skiff_options* options, const char* names);
+SKIFF_API void skiff_options_set_load_balancer_pool(skiff_options* options, const char* range);
+
 /* A file in the format of k3s' registries.yaml: mirrors, private CAs and credentials for image
  * pulls. The path is copied; skiff_cluster_open reads the file, and returns NOT_FOUND if it is
  * missing and INVALID if it is malformed. NULL or "": none. */

@@ -118,6 +118,12 @@ struct ClusterOptions {
   std::string devices;
   // Sends pod traffic without encapsulation to nodes on the same link that also have this option.
   bool direct_routing = false;
+
+  // These two are not stored: they hold for this start. Give every member the same values.
+  // Built-in add-ons to switch off: ingress, load-balancer, metrics, network-policy.
+  std::set<std::string> disable;
+  // The addresses of LoadBalancer Services, as a CIDR or "FIRST-LAST". Empty: the nodes' addresses.
+  std::string load_balancer_pool;
 };
 
 struct WatchEvent {

@@ -118,7 +118,9 @@ absl::StatusOr<ClusterNetwork> ClusterNetwork::With(const NetworkSettings& setti
 }
 
 std::string ClusterNetwork::Encode() const {
-  if (*this == ClusterNetwork()) return "";
+  ClusterNetwork defaults;
+  defaults.add_ons = add_ons;
+  if (*this == defaults) return "";
   JsonValue json = JsonValue::Object();
   json.Member("clusterCIDR") = JsonValue::String(cluster_cidr);
   json.Member("serviceCIDR") = JsonValue::String(service_cidr);

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "api/add_ons.h"
 
 namespace skiff::api {
 
@@ -26,6 +27,8 @@ struct ClusterNetwork {
   int32_t first_node_port = 30000;
   int32_t last_node_port = 32767;
   std::string domain = "cluster.local";
+  // The options that this server was started with. Encode leaves them out, so a worker lacks them.
+  AddOns add_ons;
 
   // Returns a copy with the given settings, in canonical form. kInvalidArgument names the option
   // that is malformed, or the two ranges that overlap.

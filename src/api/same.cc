@@ -16,7 +16,7 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using google::protobuf::Reflection;
 
-std::string JsonOf(const Message& message) {
+std::string ComparableJson(const Message& message) {
   std::string out;
   EncodeJson(message, {}, &out);
   return out;
@@ -40,7 +40,7 @@ class Comparer {
         return SameTime(left, right, left.nanos() / 1000 - right.nanos() / 1000);
       }
       default:
-        return SameBytes(plan, a, b) || JsonOf(a) == JsonOf(b);
+        return SameBytes(plan, a, b) || ComparableJson(a) == ComparableJson(b);
     }
   }
 
@@ -82,7 +82,7 @@ class Comparer {
     const Message& left = field.Below(a);
     const Message& right = field.Below(b);
     if (in_a != in_b) {
-      if (field.inlined) return JsonOf(in_a ? left : right) == "{}";
+      if (field.inlined) return ComparableJson(in_a ? left : right) == "{}";
       if (field.facts->pointer()) return false;
     }
     return Value(*field.message, left, right);

@@ -140,6 +140,9 @@ MessagePtr ServiceNetwork(const ClusterNetwork& network) {
   if (std::string settings = network.Encode(); !settings.empty()) {
     (*out->mutable_metadata()->mutable_annotations())[kNetworkAnnotation] = std::move(settings);
   }
+  if (std::string add_ons = network.add_ons.Encode(); !add_ons.empty()) {
+    (*out->mutable_metadata()->mutable_annotations())[kAddOnsAnnotation] = std::move(add_ons);
+  }
   return out;
 }
 

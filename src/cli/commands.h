@@ -28,6 +28,8 @@ struct DevOptions {
   std::string service_cidr;
   std::string service_node_port_range;
   std::string cluster_domain;
+  std::vector<std::string> disable;
+  std::string load_balancer_pool;
   std::string registries;
   std::string devices;
   bool direct_routing = false;

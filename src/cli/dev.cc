@@ -45,6 +45,8 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.service_cidr = options.service_cidr;
   out.service_node_port_range = options.service_node_port_range;
   out.cluster_domain = options.cluster_domain;
+  out.disable.insert(options.disable.begin(), options.disable.end());
+  out.load_balancer_pool = options.load_balancer_pool;
   out.registries = options.registries;
   out.devices = options.devices;
   out.direct_routing = options.direct_routing;

@@ -109,6 +109,10 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "Range of node ports (30000-32767)");
   command->add_option("--cluster-domain", options->cluster_domain,
                       "DNS domain of Services and pods (cluster.local)");
+  command->add_option("--disable", options->disable,
+                      "Add-ons to switch off: ingress,load-balancer,metrics,network-policy");
+  command->add_option("--load-balancer-pool", options->load_balancer_pool,
+                      "Addresses of LoadBalancer Services, CIDR or FIRST-LAST (the nodes' own)");
   command->add_flag("-v,--verbose", options->verbose, "Say more on standard error");
 }
 

@@ -7,6 +7,8 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/ipv4.h"
 #include "base/status.h"
 #include "cluster/member_identity.h"
 #include "cluster/members.h"
@@ -69,22 +71,45 @@ absl::StatusOr<api::ClusterNetwork> KeepNetwork(const api::ClusterNetwork& store
   return wanted;
 }
 
+// Adds the options that are not stored. It runs before a new cluster's settings are written, so
+// that a refused start fixes nothing.
+absl::StatusOr<api::ClusterNetwork> WithAddOnOptions(api::ClusterNetwork network,
+                                                     const ClusterOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(network.add_ons, api::AddOns::Parse(absl::StrJoin(options.disable, ","),
+                                                             options.load_balancer_pool));
+  const std::optional<api::AddressPool>& pool = network.add_ons.load_balancer_pool;
+  for (const std::string& text : {network.cluster_cidr, network.service_cidr}) {
+    const absl::StatusOr<Subnet> range = Subnet::Parse(text);
+    if (pool && range.ok() && (pool->Contains(range->base) || range->Contains(pool->first))) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "option load_balancer_pool: \"", options.load_balancer_pool, "\" overlaps ", text,
+          ", a range of pods or Services; choose unused addresses of the nodes' subnet"));
+    }
+  }
+  return network;
+}
+
 }  // namespace
 
 absl::StatusOr<api::ClusterNetwork> ResolveNetwork(const ClusterOptions& options,
                                                    const std::string& home) {
   const api::NetworkSettings settings = {options.cluster_cidr, options.service_cidr,
                                          options.service_node_port_range, options.cluster_domain};
-  if (options.data_dir.empty()) return api::ClusterNetwork().With(settings);
+  if (options.data_dir.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, api::ClusterNetwork().With(settings));
+    return WithAddOnOptions(std::move(network), options);
+  }
   if (HasStore(home)) {
     SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork stored, LoadNetwork(home));
-    return KeepNetwork(stored, settings);
+    SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, KeepNetwork(stored, settings));
+    return WithAddOnOptions(std::move(network), options);
   }
   SKIFF_ASSIGN_OR_RETURN(const std::optional<api::ClusterNetwork> joined,
                          JoinedNetwork(options, home));
   SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, joined
                                                           ? KeepNetwork(*joined, settings)
                                                           : api::ClusterNetwork().With(settings));
+  SKIFF_ASSIGN_OR_RETURN(network, WithAddOnOptions(std::move(network), options));
   SKIFF_RETURN_IF_ERROR(StoreNetwork(network, home));
   return network;
 }

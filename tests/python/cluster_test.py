@@ -34,10 +34,26 @@ class OpenAndClose(unittest.TestCase):
                                ({"service_cidr": "x"}, "option service_cidr"),
                                ({"service_node_port_range": "x"}, "option service_node_port_range"),
                                ({"cluster_domain": "_"}, "option cluster_domain"),
+                               ({"disable": ["metrics", "traefik"]}, 'disable: "traefik" is not'),
+                               ({"load_balancer_pool": "10.0.0.9-10.0.0.1"}, "not an IPv4 range"),
+                               ({"load_balancer_pool": "127.0.0.0/30"}, "reserved range"),
+                               ({"load_balancer_pool": "10.96.3.0/28"}, "overlaps 10.96.0.0/16"),
                                ({"registries": __file__}, "registries file"),
                                ({"listen": "nowhere"}, "nowhere")):
             with self.assertRaisesRegex(skiff.InvalidError, words):
                 skiff.Cluster(**{"runtime": "fake", **options})
+
+    def test_add_on_options_are_published_at_every_start(self):
+        with tempfile.TemporaryDirectory() as directory:
+            for options, published in (
+                    ({"disable": ["metrics", "ingress"]}, '{"disable":"ingress,metrics"}'),
+                    ({"load_balancer_pool": "192.0.2.8/30"},
+                     '{"disable":"","loadBalancerPool":"192.0.2.8-192.0.2.11"}'),
+                    ({}, None)):
+                with skiff.Cluster(directory, runtime="fake", nodes=0, **options) as cluster:
+                    meta = cluster.get("servicecidrs", "kubernetes")["metadata"]
+                    self.assertEqual(meta.get("annotations", {}).get("skiff.dev/add-ons"),
+                                     published)
 
     def test_a_data_directory_keeps_objects(self):
         with tempfile.TemporaryDirectory() as directory:

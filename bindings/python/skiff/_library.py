@@ -59,6 +59,8 @@ _FUNCTIONS = {
     "skiff_options_set_service_cidr": (None, _V, _S),
     "skiff_options_set_service_node_port_range": (None, _V, _S),
     "skiff_options_set_cluster_domain": (None, _V, _S),
+    "skiff_options_set_disable": (None, _V, _S),
+    "skiff_options_set_load_balancer_pool": (None, _V, _S),
     "skiff_options_set_registries": (None, _V, _S),
     "skiff_options_set_devices": (None, _V, _S),
     "skiff_options_set_direct_routing": (None, _V, ctypes.c_int),

@@ -60,6 +60,10 @@ class Cluster(Members, Embedded):
     default.  cluster_cidr: the IPv4 range of pods.  service_cidr: the range of ClusterIPs
     ("10.96.0.0/16").  service_node_port_range: "30000-32767".  cluster_domain: "cluster.local".
 
+    disable: built-in add-ons to switch off: "ingress", "load-balancer", "metrics",
+    "network-policy".  load_balancer_pool: the addresses of LoadBalancer Services, as a CIDR or
+    "FIRST-LAST"; None: the nodes' addresses.  Both may change at every start.
+
     registries: a file in the format of k3s' registries.yaml, with mirrors, private CAs and
     credentials for image pulls.
 
@@ -82,7 +86,8 @@ class Cluster(Members, Embedded):
                  service_cidr: str | None = None, service_node_port_range: str | None = None,
                  cluster_domain: str | None = None,
                  registries: str | os.PathLike[str] | None = None,
-                 devices: str | os.PathLike[str] | None = None, direct_routing: bool = False):
+                 devices: str | os.PathLike[str] | None = None, direct_routing: bool = False,
+                 disable: str | Iterable[str] = (), load_balancer_pool: str | None = None):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -105,6 +110,9 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_service_cidr(options, _text(service_cidr))
             lib.skiff_options_set_service_node_port_range(options, _text(service_node_port_range))
             lib.skiff_options_set_cluster_domain(options, _text(cluster_domain))
+            lib.skiff_options_set_disable(
+                options, _text(disable if isinstance(disable, str) else ",".join(disable)))
+            lib.skiff_options_set_load_balancer_pool(options, _text(load_balancer_pool))
             lib.skiff_options_set_registries(
                 options, _text(None if registries is None else os.fsencode(registries)))
             lib.skiff_options_set_devices(

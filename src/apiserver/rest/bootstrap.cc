@@ -7,6 +7,7 @@
 #include "api/system_objects.h"
 #include "apiserver/rest/server.h"
 #include "apiserver/rest/service_network.h"
+#include "k8s.io/api/networking/v1/generated.pb.h"
 #include "k8s.io/kube_aggregator/pkg/apis/apiregistration/v1/generated.pb.h"
 
 namespace skiff::apiserver {
@@ -30,6 +31,18 @@ void AvoidTakenDnsAddress(const store::Snapshot& snapshot, corev1::Service* dns)
   if (taken) dns->mutable_spec()->clear_cluster_ip();
 }
 
+// Returns a copy of `stored` with the given add-on options, or null if it is not the ServiceCIDR or
+// has them already.
+api::MessagePtr WithAddOns(const api::Object& stored, const api::AddOns& add_ons) {
+  if (stored.message().GetDescriptor() != networkingv1::ServiceCIDR::descriptor()) return nullptr;
+  const std::string wanted = add_ons.Encode();
+  auto range = stored.CopyAs<networkingv1::ServiceCIDR>();
+  auto& annotations = *range->mutable_metadata()->mutable_annotations();
+  if (std::exchange(annotations[api::kAddOnsAnnotation], wanted) == wanted) return nullptr;
+  if (wanted.empty()) annotations.erase(api::kAddOnsAnnotation);
+  return range;
+}
+
 }  // namespace
 
 std::vector<client::Write> Server::MissingSystemObjects() const {
@@ -47,6 +60,8 @@ std::vector<client::Write> Server::MissingSystemObjects() const {
       writes.push_back(client::Write::Create(std::move(missing)));
     } else if (api::MessagePtr role = api::WithMissingRules(there->message(), object)) {
       writes.push_back(client::Write::Update(std::move(role)));
+    } else if (api::MessagePtr range = WithAddOns(*there, network_.add_ons)) {
+      writes.push_back(client::Write::Update(std::move(range)));
     }
   };
   const auto objects = api::SystemObjects(!tokens()->authority_pem().empty(), network_);
