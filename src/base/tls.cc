@@ -96,6 +96,14 @@ int SelectProtocol(SSL*, const unsigned char** out, unsigned char* out_length,
 
 }  // namespace
 
+int TlsContext::SelectContext(ssl_st* ssl, int*, void* select) {
+  const char* const name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+  const TlsContext* const selected =
+      (*static_cast<decltype(TlsOptions::select_context)*>(select))(name == nullptr ? "" : name);
+  return SSL_set_SSL_CTX(ssl, selected->context_.get()) == nullptr ? SSL_TLSEXT_ERR_ALERT_FATAL
+                                                                   : SSL_TLSEXT_ERR_OK;
+}
+
 absl::StatusOr<TlsContext> TlsContext::Make(const TlsOptions& options) {
   ERR_clear_error();
   const bool server = options.role == TlsOptions::Role::kServer;
@@ -113,6 +121,12 @@ absl::StatusOr<TlsContext> TlsContext::Make(const TlsOptions& options) {
   }
   SKIFF_RETURN_IF_ERROR(TrustAuthorities(context.get(), options));
   TlsContext out(context, options.role);
+  if (server && options.select_context) {
+    out.select_context_ =
+        std::make_shared<decltype(TlsOptions::select_context)>(options.select_context);
+    SSL_CTX_set_tlsext_servername_callback(context.get(), SelectContext);
+    SSL_CTX_set_tlsext_servername_arg(context.get(), out.select_context_.get());
+  }
   if (!options.protocols.empty()) {
     out.protocols_ = std::make_shared<std::string>();
     for (const std::string& protocol : options.protocols) {

@@ -8,6 +8,7 @@
 // Threads: a TlsContext any, a TlsSession one at a time. Nothing blocks.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -21,6 +22,8 @@ struct ssl_ctx_st;
 struct ssl_st;
 
 namespace skiff {
+
+class TlsContext;
 
 struct TlsOptions {
   enum class Role { kServer, kClient };
@@ -37,6 +40,9 @@ struct TlsOptions {
   // By ALPN (RFC 7301), the one that is liked best first; the server chooses. A client that knows
   // none of the server's is served all the same.
   std::vector<std::string> protocols;
+  // A server's SNI (RFC 6066): returns the context for the name that a client asks for, which may be
+  // empty. The result is never null, and stays valid until the current call of Feed returns.
+  std::function<const TlsContext*(absl::string_view server_name)> select_context;
 };
 
 // What many sessions have in common. Copies are cheap and share.
@@ -49,7 +55,9 @@ class TlsContext {
   friend class TlsSession;
   TlsContext(std::shared_ptr<ssl_ctx_st> context, TlsOptions::Role role)
       : context_(std::move(context)), role_(role) {}
+  static int SelectContext(ssl_st* ssl, int* alert, void* select);
   std::shared_ptr<std::string> protocols_;  // As ALPN has them on the wire.
+  std::shared_ptr<decltype(TlsOptions::select_context)> select_context_;
   std::shared_ptr<ssl_ctx_st> context_;
   TlsOptions::Role role_;
 };

@@ -82,6 +82,8 @@ void Socket::Begin(absl::Duration patience, std::function<void()> opened,
   patience_ = executor_->PostAfter(patience, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Close();
   });
+  // A session in the client's role starts with its ClientHello.
+  if (std::string hello = tls_->TakeOutput(); !hello.empty()) WriteRaw(std::move(hello), {});
   ReadOn();
 }
 
