@@ -5,6 +5,8 @@ import re
 import tree
 
 FILE_LINES = 800
+# The C API is one header, which a program may copy on its own. Most of it is documentation.
+C_HEADER_LINES = 1200
 FUNCTION_LINES = 70
 COLUMNS = 100
 
@@ -41,8 +43,9 @@ findings = []
 for path in tree.files("src", "capi", "include", "bindings", "examples", "bench", "tests", "tools",
                        suffixes=tree.SOURCES | {".py", ".sh", ".cmake"}):
     content = tree.lines(path)
-    if len(content) > FILE_LINES:
-        findings.append(f"{path}: {len(content)} lines; split it by purpose below {FILE_LINES}")
+    limit = C_HEADER_LINES if str(path) == "capi/skiff.h" else FILE_LINES
+    if len(content) > limit:
+        findings.append(f"{path}: {len(content)} lines; split it by purpose below {limit}")
     for number, line in enumerate(content, 1):
         if len(line) > COLUMNS and "http" not in line:
             findings.append(f"{path}:{number}: {len(line)} columns; at most {COLUMNS}")
