@@ -14,6 +14,7 @@
 #include "apiserver/auth/node_authorizer.h"
 #include "apiserver/http/answer.h"
 #include "apiserver/http/health.h"
+#include "apiserver/http/member_list.h"
 #include "apiserver/http/options.h"
 #include "apiserver/http/table.h"
 #include "apiserver/rest/selection.h"
@@ -245,6 +246,8 @@ bool ApiHandler::HandleMeta(const ExchangePtr& exchange, const User& user) {
     SendOpenApi(exchange, user);
   } else if (path == kIssuerPath || path == kKeysPath) {
     SendIssuer(exchange);
+  } else if (path == kMemberListPath) {
+    SendMemberList(exchange, server_, loop_);
   } else if (path == "/") {
     SendJson(*exchange, 200, kPaths);
   } else {

@@ -204,6 +204,10 @@ class Server final : public client::Client {
 
   uint64_t revision() const { return store_->snapshot()->revision(); }
   std::shared_ptr<const store::Snapshot> snapshot() const { return store_->snapshot(); }
+  // Calls `done` on the store's loop with the state of the Raft group.
+  void ReportStore(absl::AnyInvocable<void(store::StoreStatus) &&> done) const {
+    store_->Status(std::move(done));
+  }
 
   // The version of a custom resource that is served there; null if there is none.
   CustomVersionPtr FindCustom(absl::string_view group, absl::string_view version,
