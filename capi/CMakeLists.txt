@@ -5,12 +5,12 @@ add_library(skiff_capi STATIC ${sources})
 target_include_directories(skiff_capi PUBLIC ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
 target_compile_definitions(skiff_capi PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")
 target_compile_options(skiff_capi PRIVATE ${SKIFF_WARNINGS})
-target_link_libraries(skiff_capi PUBLIC skiff_cluster)
+target_link_libraries(skiff_capi PUBLIC skiff_cluster skiff_dashboard)
 
 set(rooms skiff_capi skiff_cluster skiff_worker skiff_node skiff_apiserver skiff_controllers skiff_scheduler
   skiff_network skiff_dns skiff_runtime skiff_store skiff_streaming skiff_client
   skiff_raft skiff_http skiff_cel skiff_api skiff_pch
-  skiff_proto skiff_base skiff_head_bytes)
+  skiff_dashboard skiff_proto skiff_base skiff_head_bytes)
 
 add_library(libskiff SHARED ${CMAKE_CURRENT_SOURCE_DIR}/../src/api/proto/pch.cc)
 set_target_properties(libskiff PROPERTIES OUTPUT_NAME skiff VERSION ${PROJECT_VERSION} SOVERSION 0)

@@ -759,6 +759,25 @@ SKIFF_API skiff_code skiff_container_write_log(skiff_container* container, const
 /* Frees *container and sets it to NULL; the container goes on. NULL and *NULL are ignored. */
 SKIFF_API void skiff_container_free(skiff_container** container);
 
+/* ---- the web dashboard ---- */
+
+typedef struct skiff_dashboard skiff_dashboard;
+
+/* Serves the dashboard at `listen` ("IP:PORT", without TLS; NULL: a free port on loopback). The
+ * page acts as the user of `kubeconfig`, which is the text of one, such as
+ * skiff_cluster_kubeconfig of a cluster that listens. The cluster is not contacted yet. INVALID: an
+ * argument is malformed. NOT_FOUND: the kubeconfig names no server. ALREADY_EXISTS: the address is
+ * in use. Any thread; blocks briefly. */
+SKIFF_API skiff_code skiff_dashboard_open(const char* kubeconfig, const char* listen,
+                                          skiff_dashboard** dashboard, skiff_error** error);
+/* Sets *link to a URL that signs in one browser, once, within 15 minutes. Free it with
+ * skiff_string_free. Any thread; does not block. */
+SKIFF_API skiff_code skiff_dashboard_login_link(skiff_dashboard* dashboard, char** link,
+                                                skiff_error** error);
+/* Stops serving, ends all sessions, frees *dashboard and sets it to NULL; NULL and *NULL are
+ * ignored. Blocks briefly. No other thread may be using the handle. */
+SKIFF_API void skiff_dashboard_free(skiff_dashboard** dashboard);
+
 /* ---- workers: nodes that join a cluster whose servers are on other machines ---- */
 
 typedef struct skiff_worker skiff_worker;

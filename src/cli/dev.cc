@@ -127,6 +127,7 @@ class Opening {
     }
     std::cout << "ready at " << cluster->url() << " (export KUBECONFIG=" << kubeconfig_ << ")"
               << std::endl;
+    if (!member) std::cerr << "For the web dashboard, run `skiff dashboard`." << std::endl;
     return absl::OkStatus();
   }
 

@@ -5,6 +5,7 @@
 
 #include "cli/arguments.h"
 #include "cli/commands.h"
+#include "cli/dashboard.h"
 #include "cli/images.h"
 #include "cli/node.h"
 
@@ -430,6 +431,9 @@ int main(int argc, char** argv) {
   AddSnapshots(app, args);
   AddObjects(app, args);
   AddPods(app, args);
+  skiff::cli::DefineDashboard(
+      AddClient(app, args, "dashboard", "Serve the web dashboard and print a login link"),
+      &args.common, [&args](const absl::Status& status) { args.result = Report(status); });
   AddImages(app, args);
   AddConvert(app, args);
   AddHost(app, args);

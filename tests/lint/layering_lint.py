@@ -14,6 +14,7 @@ BELOW = {
     "store": "raft api base",
     "client": "api http base",
     "streaming": "client api http base",
+    "dashboard": "client api http base",
     "apiserver": "store client cel api http base",
     "controllers": "client api base",
     "scheduler": "client api base",
@@ -22,7 +23,7 @@ BELOW = {
     "worker": "node network runtime client api http base",
     "cluster": "worker node network scheduler controllers apiserver store client runtime raft api "
                "streaming http base",
-    "cli": "cluster client api http base",
+    "cli": "cluster dashboard client api http base",
     "capi": "cluster api base",
 }
 BELOW = {room: set(rooms.split()) | {room} for room, rooms in BELOW.items()}

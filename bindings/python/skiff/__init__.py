@@ -10,6 +10,7 @@ from . import errors as errors
 from ._library import lib as _lib
 from .client import Client, Job, connect
 from .cluster import Cluster, ContainerResult, JobResult, check_host
+from .dashboard import Dashboard
 from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
                      Review, Runtime, admission, controller)
@@ -26,6 +27,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Review", "Runtime", "SavedCluster", "UserObjects", "Watch", "admission",
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Worker", "create_join_token",
+           "Dashboard",
            "Client", "ExecResult", "Job", "JobOutput", "connect",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",

@@ -1,0 +1,26 @@
+skiff_room(dashboard NO_PCH DEPS skiff_client skiff_http)
+target_include_directories(skiff_dashboard PUBLIC ${CMAKE_SOURCE_DIR}/include)
+
+find_file(SKIFF_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_DEFAULT_PATH)
+if(NOT SKIFF_CHART_JS)
+  message(FATAL_ERROR "The dashboard embeds Chart.js 3: install libjs-chart.js, or set "
+    "SKIFF_CHART_JS to the path of chart.min.js")
+endif()
+
+# The assembler embeds the files, so editing one only relinks. assets.cc describes the layout.
+set(web ${CMAKE_CURRENT_SOURCE_DIR}/web)
+file(GLOB_RECURSE files CONFIGURE_DEPENDS ${web}/*.html ${web}/*.css ${web}/*.js ${web}/*.svg)
+set(table ".section .rodata\n.global skiff_dashboard_assets\n.hidden skiff_dashboard_assets\n")
+string(APPEND table "skiff_dashboard_assets:\n")
+foreach(file IN LISTS files SKIFF_CHART_JS)
+  file(RELATIVE_PATH name ${web} ${file})
+  if(file STREQUAL SKIFF_CHART_JS)
+    set(name vendor/chart.js)
+  endif()
+  string(APPEND table ".asciz \"/${name}\"\n.long 2f - 1f\n1: .incbin \"${file}\"\n2:\n")
+endforeach()
+string(APPEND table ".byte 0\n.section .note.GNU-stack,\"\",%progbits\n")
+set(source ${CMAKE_CURRENT_BINARY_DIR}/asset_bytes.S)
+file(CONFIGURE OUTPUT ${source} CONTENT "${table}" @ONLY)
+set_source_files_properties(${source} PROPERTIES OBJECT_DEPENDS "${files};${SKIFF_CHART_JS}")
+target_sources(skiff_dashboard PRIVATE ${source})

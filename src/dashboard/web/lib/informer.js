@@ -1,0 +1,92 @@
+// An informer: lists a resource, follows its watch, and lists again when the history is gone.
+import { ApiError, request, sleep, streamLines } from './api.js';
+import { renderSoon } from './render.js';
+import { apiPath, RESOURCES } from './resources.js';
+
+const RETRY_MS = 2000;
+const DENIED_RETRY_MS = 15000;
+
+export class Informer {
+  loading = true;
+  error = null;
+  #objects = new Map();
+  #items = null;
+  #version = '';
+
+  constructor(resource, namespace, query) {
+    this.resource = resource;
+    this.path = more =>
+      `${apiPath(resource, namespace)}?${new URLSearchParams({ ...query, ...more })}`;
+  }
+
+  // The same array until something changes.
+  get items() {
+    return (this.#items ??= [...this.#objects.values()]);
+  }
+
+  async run(signal) {
+    while (!signal.aborted) {
+      try {
+        if (!this.#version) await this.#list();
+        await this.#watch(signal);
+        await sleep(250);
+      } catch (error) {
+        this.#version = '';
+        this.loading = false;
+        this.error = error;
+        const denied = [403, 404].includes(error.status);
+        if (denied && !error.inWatch) this.#replace([]);
+        renderSoon();
+        await sleep(denied ? DENIED_RETRY_MS : RETRY_MS);
+      }
+    }
+  }
+
+  #store(object) {
+    object.kind = RESOURCES[this.resource].kind; // The items of a list have none.
+    object.status ??= {};
+    this.#objects.set(object.metadata.uid, object);
+  }
+
+  #replace(objects) {
+    this.#objects.clear();
+    for (const object of objects) this.#store(object);
+    this.#items = null;
+  }
+
+  async #list() {
+    const list = await request(this.path());
+    this.#replace(list.items ?? []);
+    this.#version = list.metadata.resourceVersion;
+    this.loading = false;
+    this.error = null;
+    renderSoon();
+  }
+
+  async #watch(signal) {
+    const path = this.path({ watch: 1, allowWatchBookmarks: true, resourceVersion: this.#version });
+    let failure = null;
+    try {
+      await streamLines(path, signal, lines => {
+        for (const line of lines.filter(Boolean)) {
+          const { type, object } = JSON.parse(line);
+          if (type === 'ERROR') failure = new ApiError(object.code, object.message ?? '');
+          else this.#apply(type, object);
+        }
+      });
+    } catch (error) {
+      failure = error;
+    }
+    if (failure?.status === 410) this.#version = '';
+    else if (failure) throw Object.assign(failure, { inWatch: true });
+  }
+
+  #apply(type, object) {
+    this.#version = object.metadata.resourceVersion;
+    if (type === 'BOOKMARK') return;
+    if (type === 'DELETED') this.#objects.delete(object.metadata.uid);
+    else this.#store(object);
+    this.#items = null;
+    renderSoon();
+  }
+}

@@ -1,0 +1,122 @@
+// Jobs and CronJobs.
+import { ago, duration } from '../lib/format.js';
+import { conditionOf, isOwnedBy, selectorText } from '../lib/resources.js';
+import { watch } from '../lib/sources.js';
+import { searched } from '../lib/state.js';
+import { imagesOf } from '../lib/workloads.js';
+import { conditionsCard, detailPage, detailsCard } from '../ui/detail.js';
+import { badge, card, chips, heading, notice, progress, scopeText } from '../ui/parts.js';
+import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
+import { selectedPodsCard } from './pods.js';
+
+function jobStatus(job) {
+  const holds = type => conditionOf(job, type)?.status === 'True';
+  if (holds('Complete')) return { text: 'Complete', tone: 'good' };
+  if (holds('Failed')) return { text: 'Failed', tone: 'bad' };
+  if (job.spec.suspend) return { text: 'Suspended', tone: 'idle' };
+  return job.status.ready ? { text: 'Running', tone: 'blue' } : { text: 'Pending', tone: 'warn' };
+}
+
+const cronStatus = ({ spec }) =>
+  spec.suspend ? { text: 'Suspended', tone: 'idle' } : { text: 'Scheduled', tone: 'good' };
+
+const completions = job =>
+  progress(job.status.succeeded ?? 0, job.spec.completions ?? 1, jobStatus(job).tone);
+
+function runTime(job) {
+  const end = job.status.completionTime ?? conditionOf(job, 'Failed')?.lastTransitionTime;
+  return (
+    job.status.startTime &&
+    duration((end ? Date.parse(end) : Date.now()) - Date.parse(job.status.startTime))
+  );
+}
+
+export const jobTable = (source, jobs = source.items, pageSize = 25) =>
+  table({
+    id: 'jobs',
+    noun: 'Jobs',
+    sources: [source],
+    order: 'Age',
+    pageSize,
+    rows: searched(jobs, job => jobStatus(job).text),
+    columns: [
+      nameColumn,
+      namespaceColumn,
+      { title: 'Status', cell: job => badge(jobStatus(job)), sort: job => jobStatus(job).text },
+      { title: 'Completions', cell: completions },
+      { title: 'Active', class: 'number', cell: job => job.status.active ?? 0 },
+      { title: 'Failed', class: 'number', cell: job => job.status.failed ?? 0 },
+      { title: 'Duration', class: 'number', cell: runTime },
+      ageColumn,
+    ],
+  });
+
+export function jobsPage() {
+  const cronJobs = watch('cronjobs');
+  return [
+    heading('Jobs', `Batch work ${scopeText()}`),
+    card('Jobs', jobTable(watch('jobs'))),
+    card(
+      'CronJobs',
+      table({
+        id: 'cronjobs',
+        noun: 'CronJobs',
+        sources: [cronJobs],
+        rows: searched(cronJobs.items, one => cronStatus(one).text),
+        columns: [
+          nameColumn,
+          namespaceColumn,
+          { title: 'Status', cell: one => badge(cronStatus(one)) },
+          { title: 'Schedule', cell: one => chips([one.spec.schedule]) },
+          { title: 'Active', class: 'number', cell: one => one.status.active?.length ?? 0 },
+          { title: 'Last run', class: 'number', cell: one => ago(one.status.lastScheduleTime) },
+          ageColumn,
+        ],
+      }),
+    ),
+  ];
+}
+
+export const jobPage = route =>
+  detailPage(route, {
+    status: jobStatus,
+    summary: job => [
+      jobStatus(job).tone === 'bad' &&
+        notice('bad', 'The Job failed.', conditionOf(job, 'Failed').message),
+      detailsCard(
+        job,
+        ['Completions', completions(job)],
+        ['Parallelism', job.spec.parallelism],
+        ['Duration', runTime(job)],
+        ['Images', chips(imagesOf(job))],
+      ),
+      selectedPodsCard(job.metadata.namespace, selectorText(job.spec.selector)),
+      conditionsCard(job),
+    ],
+  });
+
+export const cronJobPage = route =>
+  detailPage(route, {
+    status: cronStatus,
+    summary: cronJob => {
+      const { spec, status, metadata } = cronJob;
+      const jobs = watch('jobs', metadata.namespace);
+      return [
+        detailsCard(
+          cronJob,
+          ['Schedule', chips([spec.schedule])],
+          ['Time zone', spec.timeZone],
+          ['Concurrency', spec.concurrencyPolicy],
+          ['Last run', ago(status.lastScheduleTime)],
+          ['Last success', ago(status.lastSuccessfulTime)],
+        ),
+        card(
+          'Jobs',
+          jobTable(
+            jobs,
+            jobs.items.filter(job => isOwnedBy(job, cronJob)),
+          ),
+        ),
+      ];
+    },
+  });

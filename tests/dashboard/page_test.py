@@ -1,0 +1,179 @@
+"""The dashboard in headless Chromium, on a cluster of simulated pods."""
+
+import unittest
+
+import browser
+from browser import ENTER, ESCAPE, TAB, Browser, eventually
+from demo_cluster import DemoCluster, Home
+
+MARKUP = "<img src=x onerror=alert(1)><b id=markup>bold</b>"
+
+
+def deployment(name, image):
+    labels = {"app": name}
+    return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": {
+        "selector": {"matchLabels": labels}, "template": {
+            "metadata": {"labels": labels},
+            "spec": {"containers": [{"name": "main", "image": image}]}}}}
+
+
+class PageTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(DemoCluster("--nodes", "3"))
+        cls.browser = cls.enterClassContext(Browser())
+        cls.link = cls.cluster.dashboard().link
+        cls.browser.open(cls.link)
+        cls.browser.see("Overview")
+
+    def tearDown(self):
+        self.assertEqual(self.browser.errors(), [])
+
+    def visit(self, link):
+        """Opens another dashboard for the rest of the test."""
+        self.browser.open(link)
+        self.addCleanup(self.browser.see, "Overview")
+        self.addCleanup(self.browser.open, self.link.split("#")[0])
+
+    def test_every_view_shows_its_objects(self):
+        for page, patterns in {
+            "overview": ["Nodes 3 ?of 3 ready", "trainer shop Unschedulable .*Insufficient cpu"],
+            "nodes": ["3 of 3 nodes ready", "db-0"],
+            "nodes/-/node-1": [r"agent-\w+ kube-system Running"],
+            "workloads": ["web shop Deployment Ready 3/3", "agent kube-system DaemonSet Ready 3/3"],
+            "statefulsets/shop/db": ["db-0 Running 1/1"],
+            "pods/shop/trainer": ["Why this pod is pending .*Insufficient cpu"],
+            "pods/shop/trainer/events": ["FailedScheduling"],
+            "pods/shop/trainer/yaml": ["kind: Pod .* name: trainer"],
+            "pods/shop/gone": ["This Pod does not exist"],
+            "horizontalpodautoscalers/shop/api": ["scales Deployment api", "between 2 and 8"],
+            "jobs": ["migrate shop Complete 1/1", "import shop Failed 0/1", "report shop Sched"],
+            "jobs/shop/import": ["The Job failed", r"import-\w+ Error"],
+            "cronjobs/shop/report": ["No Jobs"],
+            "network": ["web shop NodePort .* 3 ready", "shop.example.com/api → api:8080"],
+            "services/shop/api": [r"api-[\w-]+ Running"],
+            "ingresses/shop/shop": ["shop.example.com/ → web:80"],
+            "storage": ["data-db-0 shop Bound 10Gi"],
+            "persistentvolumeclaims/shop/data-db-0": ["Used by .* db-0"],
+            "events": ["Scheduled Pod"],
+            "members": ["This server Leader Active"],
+        }.items():
+            self.browser.go(page)
+            for pattern in patterns:
+                self.browser.see(pattern)
+        self.assertNotIn("login", self.browser.run("return location.href"))
+
+    def test_scale_restart_and_roll_back(self):
+        self.cluster.apply(deployment("app", "app:1"))
+        self.addCleanup(self.cluster.ok, "delete", "deployment/app")
+        self.browser.go("deployments/default/app/revisions")
+        self.browser.see("^1 app:1 .*Current", "#revisions tr")
+        self.cluster.apply(deployment("app", "app:2"))
+        self.browser.click("[aria-label='Roll back to revision 1']")
+        self.browser.click("dialog [type=submit]")
+        self.browser.see("^3 app:1 .*Current", "#revisions tr")
+        self.browser.click("[aria-label='Restart app']")
+        self.browser.click("dialog [type=submit]")
+        self.browser.see("^4 app:1 Restarted .*Current", "#revisions tr")
+        self.browser.click("[aria-label='Scale app']")
+        self.browser.press("-1" + ENTER)
+        self.assertTrue(self.browser.run("return !!document.querySelector('dialog :invalid')"))
+        self.browser.press(ESCAPE + ENTER + "4" + ENTER)  # The focus returns to the button.
+        self.browser.see("Scaled app to 4 replicas", "#toasts")
+        spec = self.cluster.get("deployment/app")["spec"]
+        self.assertEqual(spec["replicas"], 4)
+        self.assertEqual(spec["template"]["metadata"]["labels"], {"app": "app"})
+
+    def test_a_daemon_set_rolls_back(self):
+        for revision in (1, 2):
+            self.cluster.apply(deployment("daemon", f"daemon:{revision}") | {"kind": "DaemonSet"})
+            self.browser.go("daemonsets/default/daemon/revisions")
+            self.browser.see(f"^{revision} daemon:{revision} .*Current", "#revisions tr")
+        self.addCleanup(self.cluster.ok, "delete", "daemonset/daemon")
+        self.browser.click("[aria-label='Roll back to revision 1']")
+        self.browser.click("dialog [type=submit]")
+        self.browser.see("^3 daemon:1 .*Current", "#revisions tr")
+
+    def test_keyboard_search_namespace_filter_and_theme(self):
+        self.browser.go("members")
+        self.browser.click("h1")
+        self.browser.press("gp")
+        self.browser.see("^Pods$", "h1")
+        self.browser.press("/app=db")
+        eventually(lambda: self.browser.texts("#pods td.name"), ["db-0"])
+        for _ in range(20):
+            self.browser.press(TAB)
+            if self.browser.texts("a:focus") == ["db-0"]:
+                break
+        self.browser.press(ENTER)
+        self.browser.see("^db-0", "h1")
+        self.browser.go("workloads")
+        self.browser.click("#namespace [value=kube-system]")
+        eventually(lambda: self.browser.texts("#workloads td.name"), ["agent"])
+        self.browser.click("#namespace [value='']")
+        background = "return getComputedStyle(document.body).backgroundColor"
+        before = self.browser.run(background)
+        self.browser.click("#theme")
+        self.assertNotEqual(self.browser.run(background), before)
+
+    def test_markup_stays_text_and_a_pod_can_be_deleted(self):
+        self.cluster.apply({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": {"name": "markup", "annotations": {"fake.skiff.dev/output": MARKUP}},
+            "spec": {"containers": [{"name": "main", "image": "app:1"}]}})
+        self.cluster.apply({
+            "apiVersion": "v1", "kind": "Event", "metadata": {"name": "markup"}, "message": MARKUP,
+            "involvedObject": {"kind": "Pod", "namespace": "default", "name": "markup"}})
+        for tab, selector in (("logs", "#log"), ("yaml", "#yaml"), ("events", "td")):
+            self.browser.go(f"pods/default/markup/{tab}")
+            self.browser.see("<img src=x", selector)
+            self.assertEqual(self.browser.texts("main img, #markup"), [])
+        self.browser.click("[aria-label='Delete markup']")
+        self.browser.click("dialog [type=submit]")
+        self.browser.see("This Pod does not exist")
+
+    def test_a_user_with_few_permissions_is_told_what_is_missing(self):
+        self.visit(self.cluster.dashboard("--as", "jane", "-n", "shop").link)
+        self.browser.see("^jane$", "#user")
+        self.browser.see("in the namespace shop")
+        self.browser.see("No permission", "#nodes-tile")
+        self.browser.see("do not have permission to read metrics")
+        self.browser.go("workloads")
+        self.browser.see("do not have permission to list statefulsets.*web shop Deployment Ready")
+        self.browser.click("[aria-label='Scale web'][aria-disabled]")
+        self.browser.see("do not have permission to scale", "#toasts")
+        self.browser.go("pods/shop/db-0/logs")
+        self.browser.see('Cannot read the log.*cannot get resource "pods/log"')
+        self.browser.click(".account button")
+        self.browser.see("You are not signed in")
+
+    def test_a_used_link_says_how_to_get_another(self):
+        self.visit(self.link.replace("127.0.0.1", "localhost"))  # That origin has no session.
+        self.browser.see("already used or has expired.*skiff dashboard")
+
+    def test_members_show_their_roles(self):
+        with Home() as home:
+            server = home.start("server", "--name", "a", "--data-dir", "a", "--listen",
+                                "127.0.0.1:0", "--peer-listen", "127.0.0.1:2380")
+            self.assertIn("ready", server.stdout.readline())
+            home.ok("member", "add", "--data-dir", "a", "b", "127.0.0.1:2381")
+            self.visit(home.start("dashboard").stdout.readline().strip())
+            self.browser.click("a[href='#/members']")
+            self.browser.see(r"^a \(this server\) Leader Active 127.0.0.1:2380", "tr")
+            self.browser.see("^b Learner Unreachable 127.0.0.1:2381", "tr")
+
+    def test_the_page_recovers_when_the_cluster_restarts(self):
+        with DemoCluster("--data-dir", "data", manifest=None) as cluster:
+            self.visit(cluster.dashboard().link)
+            self.browser.see("1 ?of 1 ready", "#nodes-tile")
+            cluster.server.terminate()
+            cluster.server.wait()
+            self.browser.see("The connection is lost")
+            cluster.start("dev", "--runtime", "fake", "--data-dir", "data", "--nodes", "2",
+                          "--listen", cluster.server.url.removeprefix("https://"))
+            self.browser.see("2 ?of 2 ready", "#nodes-tile")
+            self.browser.see("^Live$", ".live")
+
+
+if __name__ == "__main__":
+    browser.main()
