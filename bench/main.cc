@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "bench/bench.h"
+#include "bench/scheduler_decisions.h"
 
 namespace skiff::bench {
 namespace {
@@ -27,6 +28,8 @@ constexpr Bench kBenches[] = {
     {"api-get", "reads of a pod a second, in each form, beside etcd", &ApiGet},
     {"api-list", "lists of many pods, in each form", &ApiList},
     {"ssa", "server-side applies a second", &Ssa},
+    {"scheduler-decisions", "scheduling decisions a second, in process, for each kind of rule",
+     &Always<&SchedulerDecisions>},
     {"watch-fanout", "events a second to 100, 1,000 and 10,000 watchers", &WatchFanout},
     {"store-put", "durable puts a second, in process and over HTTP, beside etcd", &StorePut},
     {"store-read", "reads a second, stale and linearizable, beside etcd", &StoreRead},

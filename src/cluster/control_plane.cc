@@ -155,15 +155,9 @@ void ControlPlane::StartLoops() {
         return MayHaveCertificate(*server->authorizer(), user, right);
       },
       controllers::ControllerSettings{.network = options_.network});
-  scheduler_events_ = std::make_unique<client::EventRecorder>(
-      server_.get(), scheduler_loop_.get(), "kube-scheduler", "default-scheduler");
-  scheduler_ = std::make_unique<scheduler::Scheduler>(
-      server_.get(), scheduler_loop_.get(),
-      [events = scheduler_events_.get()](const api::Object& pod, absl::string_view type,
-                                         absl::string_view reason, const std::string& message) {
-        events->Record(pod, type, reason, message);
-      },
-      Logger(sink_, "scheduler"), metrics_);
+  scheduler_ = std::make_unique<scheduler::Scheduler>(server_.get(), scheduler_loop_.get(),
+                                                      /*record=*/nullptr,
+                                                      Logger(sink_, "scheduler"), metrics_);
   RunOnLoop(control_loop_.get(), [&] { controllers_->Start(); });
   RunOnLoop(scheduler_loop_.get(), [&] { scheduler_->Start(); });
 }
@@ -188,8 +182,7 @@ void ControlPlane::Pause() {
     retired_.pop_front();
   }
   retired_.push_back({now, std::move(control_loop_), std::move(scheduler_loop_),
-                      std::move(scheduler_events_), std::move(scheduler_),
-                      std::move(controllers_)});
+                      std::move(scheduler_), std::move(controllers_)});
 }
 
 void ControlPlane::Resume() { StartLoops(); }
@@ -214,7 +207,6 @@ void ControlPlane::Stop() {
   // Only now: until the store was closed it could still answer to the stopped loops.
   scheduler_.reset();
   controllers_.reset();
-  scheduler_events_.reset();
   retired_.clear();
 }
 

@@ -93,7 +93,6 @@ class ControlPlane {
     absl::Duration since;
     std::unique_ptr<Loop> control_loop;
     std::unique_ptr<Loop> scheduler_loop;
-    std::unique_ptr<client::EventRecorder> scheduler_events;
     std::unique_ptr<scheduler::Scheduler> scheduler;
     std::unique_ptr<controllers::ControllerManager> controllers;
   };
@@ -120,7 +119,6 @@ class ControlPlane {
   std::deque<Running> retired_;
   std::unique_ptr<Loop> control_loop_;
   std::unique_ptr<Loop> scheduler_loop_;
-  std::unique_ptr<client::EventRecorder> scheduler_events_;
   std::unique_ptr<scheduler::Scheduler> scheduler_;
   std::unique_ptr<controllers::ControllerManager> controllers_;
 

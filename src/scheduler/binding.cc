@@ -27,56 +27,59 @@ client::Write BindingOf(const api::Object& pod, const std::string& node) {
 
 }  // namespace
 
-void Scheduler::Bind(std::vector<std::string> keys) {
-  std::vector<client::Write> writes;
-  for (const std::string& key : keys) {
-    const Pod& pod = pods_.at(key);
-    writes.push_back(BindingOf(*pod.object, pod.node));
-  }
+void Scheduler::Commit(CommitBatcher* batcher, std::vector<client::Write> writes,
+                       absl::AnyInvocable<void(const absl::Status&) &&> done) {
   ++in_flight_;
-  client_->Commit(
+  batcher->Commit(
       client::By("kube-scheduler", std::move(writes)), loop_,
-      [this, alive = alive_, keys = std::move(keys)](absl::StatusOr<client::WriteResult> result) {
-        if (!*alive) return;
+      [this, done = std::move(done)](const absl::StatusOr<client::WriteResult>& result) mutable {
         --in_flight_;
-        OnBound(keys, result.status());
+        std::move(done)(result.status());
+        if (queue_.HasWork()) PostPass();
       });
 }
 
-void Scheduler::OnBound(const std::vector<std::string>& keys, absl::Status status) {
-  if (!status.ok() && keys.size() > 1) {
-    // One of them changed under the batch: each on its own tells which.
-    for (const std::string& key : keys) {
-      if (pods_.contains(key) && pods_.at(key).assumed) Bind({key});
+void Scheduler::Record(const api::Object& pod, absl::string_view type, absl::string_view reason,
+                       std::string message) {
+  if (record_ != nullptr) return record_(pod, type, reason, message);
+  events_.Record(pod, type, reason, std::move(message));
+}
+
+void Scheduler::Bind(absl::Span<Pod* const> pods) {
+  std::vector<client::Write> writes;
+  std::vector<std::pair<std::string, uint64_t>> ids;
+  for (const Pod* pod : pods) {
+    writes.push_back(BindingOf(*pod->object, pod->node));
+    ids.emplace_back(pod->info.key, pod->order);
+  }
+  Commit(&bindings_, std::move(writes), [this, ids = std::move(ids)](const absl::Status& status) {
+    for (const auto& [key, order] : ids) {
+      if (Pod* pod = Find(key, order)) OnBound(*pod, status);
     }
+  });
+}
+
+void Scheduler::OnBound(Pod& pod, const absl::Status& status) {
+  const std::string node = pod.node.empty() ? pod.info.pod->spec().node_name() : pod.node;
+  if (status.ok()) {
+    pod.failed_bindings = 0;
+    bound_.Increment();
+    Record(*pod.object, "Normal", "Scheduled",
+           absl::StrCat("Successfully assigned ", pod.info.key, " to ", node));
     return;
   }
-  for (const std::string& key : keys) {
-    const auto it = pods_.find(key);
-    if (it == pods_.end()) continue;
-    Pod& pod = it->second;
-    if (status.ok()) {
-      pod.failed_bindings = 0;
-      bound_.Increment();
-      const std::string node =
-          pod.node.empty() ? pod.object->As<corev1::Pod>().spec().node_name() : pod.node;
-      record_(*pod.object, "Normal", "Scheduled",
-              absl::StrCat("Successfully assigned ", key, " to ", node));
-      continue;
-    }
-    if (!pod.assumed) continue;  // The watch has told of another outcome meanwhile.
-    logger_.Warning("binding %s failed: %s", key, status.message());
-    pod.assumed = false;
-    Release(pod);
-    RetryUnschedulable();  // There is room again.
-    pod.failed_because = std::string(status.message());
-    // That it is gone, or bound elsewhere, the watch will say before it is tried again. A conflict
-    // may be over, and leave nothing to be told of; and who refuses it may say "not found" as well.
-    if (!absl::IsNotFound(status)) {
-      ReportFailure(pod, "SchedulerError", absl::StrCat("binding rejected: ", status.message()));
-    }
-    Retry(key, pod.failed_bindings++);
+  if (!pod.assumed) return;  // The watch has told of another outcome meanwhile.
+  logger_.Warning("binding %s failed: %s", pod.info.key, status.message());
+  pod.assumed = false;
+  Release(pod);
+  OnRoomChanged(node);  // There is room again.
+  pod.failed_because = std::string(status.message());
+  // That it is gone, or bound elsewhere, the watch will say before it is tried again. A conflict
+  // may be over, and leave nothing to be told of; and who refuses it may say "not found" as well.
+  if (!absl::IsNotFound(status)) {
+    ReportFailure(pod, "SchedulerError", absl::StrCat("binding rejected: ", status.message()));
   }
+  Retry(pod, pod.failed_bindings++);
 }
 
 void Scheduler::ReportFailure(Pod& pod, const std::string& reason, const std::string& message) {
@@ -88,7 +91,7 @@ void Scheduler::ReportFailure(Pod& pod, const std::string& reason, const std::st
   pod.why_not = message;
   pod.told_node = node;
   pod.told_at = now;
-  record_(*pod.object, "Warning", "FailedScheduling", message);
+  Record(*pod.object, "Warning", "FailedScheduling", message);
   if (known) return;
   auto changed = pod.object->CopyAs<corev1::Pod>();
   api::SetCondition("PodScheduled", "False", reason, message, now,
@@ -98,19 +101,16 @@ void Scheduler::ReportFailure(Pod& pod, const std::string& reason, const std::st
   if (!node.empty()) changed->mutable_status()->set_nominated_node_name(node);
   std::vector<client::Write> writes;
   writes.push_back(client::Write::Update(std::move(changed), "status"));
-  ++in_flight_;
-  client_->Commit(
-      client::By("kube-scheduler", std::move(writes)), loop_,
-      [this, alive = alive_, key = pod.info.key](absl::StatusOr<client::WriteResult> result) {
-        if (!*alive) return;
-        --in_flight_;
-        const auto it = pods_.find(key);
-        const absl::Status& why = result.status();
-        if (it == pods_.end() || (!absl::IsAborted(why) && !absl::IsUnavailable(why))) return;
-        // Lost to a newer state of the pod, or to nobody's fault: said again with another attempt.
-        it->second.why_not.clear();
-        TryAgain(key);
-      });
+  Commit(&updates_, std::move(writes),
+         [this, key = pod.info.key, order = pod.order](const absl::Status& why) {
+           if (!absl::IsAborted(why) && !absl::IsUnavailable(why)) return;
+           Pod* same = Find(key, order);
+           if (same == nullptr) return;
+           // Lost to a newer state of the pod, or to nobody's fault: said again with another
+           // attempt.
+           same->why_not.clear();
+           TryAgain(*same);
+         });
 }
 
 }  // namespace skiff::scheduler

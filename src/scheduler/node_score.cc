@@ -2,85 +2,111 @@
 
 #include <algorithm>
 #include <cmath>
-#include <iterator>
 
+#include "api/node_fit.h"
+#include "scheduler/domain_counts.h"
 #include "scheduler/node_table.h"
 #include "scheduler/topology.h"
 
 namespace skiff::scheduler {
 
-void AddShares(const std::vector<double>& amounts, int weight, Candidates* candidates) {
-  const double most = *std::max_element(amounts.begin(), amounts.end());
-  if (most <= 0) return;
-  for (size_t i = 0; i < amounts.size(); ++i) {
-    (*candidates)[i].score += std::llround(amounts[i] / most * 100 * kPoint) * weight;
+void Candidates::Update(const RowSet& rows, double keep, double add) {
+  const size_t count = groups_.size();
+  for (size_t i = 0; i < count; ++i) {
+    RowList& outside = groups_[i].rows;
+    uint64_t any_inside = 0;
+    uint64_t any_outside = 0;
+    for (const RowBlock& block : outside) {
+      any_inside |= block.bits & rows.bits(block.index);
+      any_outside |= block.bits & ~rows.bits(block.index);
+    }
+    if (any_inside == 0) continue;
+    const double amount = groups_[i].amount * keep + add;
+    if (any_outside == 0) {
+      groups_[i].amount = amount;
+      continue;
+    }
+    RowList inside(outside.size());
+    size_t inside_size = 0;
+    size_t outside_size = 0;
+    for (const RowBlock block : outside) {
+      const uint64_t bits = block.bits & rows.bits(block.index);
+      inside[inside_size] = {block.index, bits};
+      inside_size += bits != 0 ? 1 : 0;
+      outside[outside_size] = {block.index, block.bits ^ bits};
+      outside_size += bits != block.bits ? 1 : 0;
+    }
+    inside.resize(inside_size);
+    outside.resize(outside_size);
+    groups_.push_back({std::move(inside), groups_[i].score, amount});
   }
 }
 
-double SpreadCost(int count, int max_skew, size_t domains) {
-  return count * std::log(domains + 2) + max_skew - 1;
+void Candidates::AddAmount(double amount) {
+  for (Group& group : groups_) group.amount += amount;
 }
 
-// NodeResourcesFit, LeastAllocated: the part of cpu and memory that is free with the pod there.
-int64_t NodeTable::ScoreRoom(const Constraints& constraints, NodeRow row) const {
-  static constexpr absl::string_view kScored[] = {"cpu", "memory"};  // As in Load.
-  int64_t score = 0;
-  for (size_t i = 0; i < std::size(kScored); ++i) {
-    const auto id = column_ids_.find(kScored[i]);
-    if (id == column_ids_.end()) continue;
-    const int64_t capacity = columns_[id->second].allocatable[row];
-    if (capacity <= 0) continue;
-    const int64_t free = capacity - loads_[row][i] - constraints.load[i];
-    score += std::max<int64_t>(0, free) * 50 * kPoint / capacity;
-  }
-  return score;
+void Candidates::AddAmount(const RowSet& rows, double amount) { Update(rows, 1, amount); }
+
+void Candidates::AddAmount(const DomainCounts& counts, double factor) {
+  for (const auto& [count, level] : counts.levels()) Update(level.rows, 1, factor * count);
 }
+
+void Candidates::SetAmount(const RowSet& rows, double amount) { Update(rows, 0, amount); }
+
+std::pair<double, double> Candidates::AmountRange() const {
+  const auto [least, most] =
+      std::minmax_element(groups_.begin(), groups_.end(),
+                          [](const Group& a, const Group& b) { return a.amount < b.amount; });
+  return {least->amount, most->amount};
+}
+
+void Candidates::AddShares(int weight) {
+  const double most = AmountRange().second;
+  for (Group& group : groups_) {
+    if (most > 0) group.score += std::round(group.amount / most * 100 * kPoint) * weight;
+    group.amount = 0;
+  }
+}
+
+double SpreadCostPerPod(size_t domains) { return std::log(domains + 2); }
 
 // What Kubernetes asks for by default: the pods of one controller apart, by node and by zone.
-void NodeTable::ScoreSiblings(const PodInfo& info, Candidates* candidates) const {
+void NodeTable::ScoreSiblings(const PodInfo& info, Candidates* candidates) {
+  constexpr int kNodeSkew = 3;
+  constexpr int kZoneSkew = 5;
+  static const std::string kZone = "topology.kubernetes.io/zone";
   const auto siblings = siblings_.find(info.controller);
   if (siblings == siblings_.end()) return;
-  std::vector<int> in_zone(zone_ids_.size() + 1);
-  for (const auto& [row, count] : siblings->second) in_zone[zones_[row]] += count;
-  std::vector<bool> seen(in_zone.size());
-  for (const Candidate& each : *candidates) seen[zones_[each.row]] = true;
-  const size_t zones = std::count(seen.begin() + 1, seen.end(), true);
-  std::vector<double> costs;
-  for (const Candidate& each : *candidates) {
-    const auto here = siblings->second.find(each.row);
-    costs.push_back(SpreadCost(here == siblings->second.end() ? 0 : here->second, /*max_skew=*/3,
-                               candidates->size()));
-    if (const size_t zone = zones_[each.row]; zone != 0) {
-      costs.back() += SpreadCost(in_zone[zone], /*max_skew=*/5, zones);
-    }
+  const LabelIndex::Column zones = labels_.Key(kZone);
+  candidates->AddAmount(kNodeSkew - 1);
+  candidates->AddAmount(zones->labelled(), kZoneSkew - 1);
+  for (const LabelIndex::Column& column : {zones, labels_.Names()}) {
+    candidates->AddAmount(*pod_index_.ByDomain(siblings->second, column),
+                          SpreadCostPerPod(column->CountDomains(candidates->rows())));
   }
-  AddShares(costs, -kSpreadWeight, candidates);
+  candidates->AddShares(-kSpreadWeight);
 }
 
-void NodeTable::ScoreAll(const Constraints& constraints, const Topology* topology,
-                         Candidates* candidates) const {
-  for (Candidate& each : *candidates) each.score = ScoreRoom(constraints, each.row);
-  const corev1::PodSpec& spec = constraints.info->pod->spec();
-  std::vector<double> amounts(candidates->size());
-  const auto& dislikes = constraints.taint_dislikes;
-  if (std::find(dislikes.begin(), dislikes.end(), true) != dislikes.end()) {
-    for (size_t i = 0; i < amounts.size(); ++i) {
-      const auto& taints = taints_[(*candidates)[i].row];
-      amounts[i] =
-          std::count_if(taints.begin(), taints.end(), [&](size_t id) { return dislikes[id]; });
-    }
-    AddShares(amounts, -kTaintWeight, candidates);
+void NodeTable::ScoreAll(const PodInfo& info, Topology* topology, Candidates* candidates) {
+  const corev1::PodSpec& spec = info.pod->spec();
+  for (const auto& [taint, rows] : taints_) {
+    if (!taint.IsSoft() || api::Tolerates(spec, taint.key, taint.value, taint.effect)) continue;
+    RowSet tainted;
+    tainted.Add(rows);
+    candidates->AddAmount(tainted, 1);
   }
-  if (!spec.affinity()
-           .node_affinity()
-           .preferred_during_scheduling_ignored_during_execution()
-           .empty()) {
-    for (size_t i = 0; i < amounts.size(); ++i) {
-      amounts[i] = PreferredAffinity(spec, (*candidates)[i].row);
-    }
-    AddShares(amounts, kNodeAffinityWeight, candidates);
+  candidates->AddShares(-kTaintWeight);
+  for (const auto& term :
+       spec.affinity().node_affinity().preferred_during_scheduling_ignored_during_execution()) {
+    RowSet matching = candidates->rows();
+    labels_.KeepMatching(term.preference(), &matching);
+    candidates->AddAmount(matching, term.weight());
   }
-  if (spec.topology_spread_constraints().empty()) ScoreSiblings(*constraints.info, candidates);
+  candidates->AddShares(kNodeAffinityWeight);
+  if (spec.topology_spread_constraints().empty() && info.strategy == Strategy::kSpread) {
+    ScoreSiblings(info, candidates);
+  }
   if (topology != nullptr) topology->Score(candidates);
 }
 

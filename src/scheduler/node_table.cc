@@ -1,6 +1,7 @@
 #include "scheduler/node_table.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -9,6 +10,9 @@
 namespace skiff::scheduler {
 
 namespace {
+
+// The lowest priority of a node without pods.
+constexpr int64_t kAboveAllPriorities = std::numeric_limits<int64_t>::max();
 
 std::string Histogram(size_t nodes, const std::map<std::string, int>& reasons) {
   std::vector<std::string> parts;
@@ -31,76 +35,80 @@ std::string Placement::Message(size_t nodes) const {
 size_t NodeTable::ColumnOf(const std::string& resource) {
   const auto [it, fresh] = column_ids_.try_emplace(resource, columns_.size());
   if (fresh) {
-    columns_.push_back({std::vector<int64_t>(names_.size()), std::vector<int64_t>(names_.size())});
+    columns_.push_back(
+        {resource, resource == "pods" ? "Too many pods" : "Insufficient " + resource, {}, {}});
   }
   return it->second;
 }
 
-size_t NodeTable::TaintId(Taint taint) {
-  const auto it = std::find(taint_table_.begin(), taint_table_.end(), taint);
-  if (it != taint_table_.end()) return it - taint_table_.begin();
-  taint_table_.push_back(std::move(taint));
-  return taint_table_.size() - 1;
+bool NodeTable::SetTaints(NodeRow row, std::vector<Taint> taints) {
+  std::vector<Taint>& known = nodes_[row].taints;
+  if (known == taints) return false;
+  for (const Taint& taint : known) {
+    RowList& rows = taints_[taint];
+    EraseRow(row, &rows);
+    if (rows.empty()) taints_.erase(taint);
+  }
+  known = std::move(taints);
+  for (const Taint& taint : known) InsertRow(row, &taints_[taint]);
+  return true;
 }
 
-void NodeTable::SetNode(const corev1::Node& node) {
+bool NodeTable::SetAllocatable(NodeRow row, const Amounts& amounts) {
+  const auto amount_of = [&amounts](const std::string& resource) {
+    const auto entry = amounts.find(resource);
+    return entry == amounts.end() ? 0 : entry->second;
+  };
+  for (const auto& [resource, amount] : amounts) ColumnOf(resource);
+  bool changed = false;
+  for (Column& column : columns_) {
+    const int64_t amount = amount_of(column.resource);
+    if (amount == column.allocatable[row]) continue;
+    changed = true;
+    column.free.Set(row, column.free[row] - column.allocatable[row] + amount);
+    column.allocatable.Set(row, amount);
+  }
+  nodes_[row].capacity = {amount_of("cpu"), amount_of("memory")};
+  return changed;
+}
+
+bool NodeTable::SetNode(const corev1::Node& node) {
   const std::string& name = node.metadata().name();
   auto [it, fresh] = rows_.try_emplace(name, 0);
   if (fresh) {
     if (free_rows_.empty()) {
-      it->second = names_.size();
-      names_.emplace_back();
-      unschedulable_.push_back(false);
-      taints_.emplace_back();
-      labels_.emplace_back();
-      ports_.emplace_back();
-      pods_.emplace_back();
-      shares_.emplace_back();
-      zones_.push_back(0);
-      loads_.push_back({});
-      for (Column& column : columns_) {
-        column.allocatable.push_back(0);
-        column.used.push_back(0);
-      }
+      it->second = nodes_.size();
+      nodes_.emplace_back();
     } else {
       it->second = free_rows_.back();
       free_rows_.pop_back();
     }
-    ++live_;
+    lowest_priority_.Set(it->second, kAboveAllPriorities);
   }
   const NodeRow row = it->second;
-  names_[row] = name;
-  unschedulable_[row] = node.spec().unschedulable();
-  labels_[row] = node.metadata().labels();
-  const auto zone = node.metadata().labels().find("topology.kubernetes.io/zone");
-  zones_[row] = zone == node.metadata().labels().end()
-                    ? 0
-                    : zone_ids_.try_emplace(zone->second, zone_ids_.size() + 1).first->second;
-  taints_[row].clear();
+  bool changed = labels_.Set(row, name, node.metadata().labels());
+  changed |= unschedulable_.Contains(row) != node.spec().unschedulable();
+  unschedulable_.Set(row, node.spec().unschedulable());
+  std::vector<Taint> taints;
   for (const corev1::Taint& taint : node.spec().taints()) {
-    taints_[row].push_back(TaintId({taint.key(), taint.value(), taint.effect()}));
+    taints.push_back({taint.key(), taint.value(), taint.effect()});
   }
-  for (Column& column : columns_) column.allocatable[row] = 0;
-  for (const auto& [resource, amount] : ToAmounts(api::AmountsOf(node.status().allocatable()))) {
-    columns_[ColumnOf(resource)].allocatable[row] = amount;
-  }
+  changed |= SetTaints(row, std::move(taints));
+  changed |= SetAllocatable(row, ToAmounts(api::AmountsOf(node.status().allocatable())));
+  if (changed) Rank(row);
+  return changed;
 }
 
 void NodeTable::RemoveNode(const std::string& name) {
   const auto it = rows_.find(name);
   if (it == rows_.end()) return;
   const NodeRow row = it->second;
-  names_[row].clear();
-  ports_[row].clear();
-  pods_[row].clear();
-  shares_[row].clear();
-  loads_[row] = {};
-  for (auto& [controller, rows] : siblings_) rows.erase(row);
-  absl::erase_if(siblings_, [](const auto& entry) { return entry.second.empty(); });
-  for (Column& column : columns_) column.allocatable[row] = column.used[row] = 0;
-  free_rows_.push_back(row);
   rows_.erase(it);
-  --live_;
+  while (!pods(row).empty()) RemovePod(row, *pods(row).back().info);
+  SetTaints(row, {});
+  SetAllocatable(row, {});
+  labels_.Remove(row);
+  free_rows_.push_back(row);
 }
 
 std::optional<NodeRow> NodeTable::Find(const std::string& name) const {
@@ -111,9 +119,7 @@ std::optional<NodeRow> NodeTable::Find(const std::string& name) const {
 
 std::vector<NodeRow> NodeTable::rows() const {
   std::vector<NodeRow> out;
-  for (NodeRow row = 0; row < names_.size(); ++row) {
-    if (!names_[row].empty()) out.push_back(row);
-  }
+  live().ForEach([&out](NodeRow row) { out.push_back(row); });
   return out;
 }
 
@@ -125,41 +131,88 @@ NodeTable::Load NodeTable::LoadOf(const PodInfo& pod) {
   return {amount("cpu", 100), amount("memory", int64_t{200} << 20)};
 }
 
-void NodeTable::Use(NodeRow row, const PodInfo& pod, int sign) {
-  const Load load = LoadOf(pod);
-  for (size_t i = 0; i < load.size(); ++i) loads_[row][i] += sign * load[i];
-  Share& share = shares_[row][pod.priority];
-  const auto use = [&](const std::string& resource, int64_t amount) {
-    const size_t column = ColumnOf(resource);
-    columns_[column].used[row] += sign * amount;
-    if (share.used.size() <= column) share.used.resize(column + 1);
-    share.used[column] += sign * amount;
-  };
-  for (const auto& [resource, amount] : pod.requests) use(resource, amount);
-  use("pods", 1);
-  share.pods += sign;
-  if (share.pods == 0) shares_[row].erase(pod.priority);
+NodeTable::Demand NodeTable::DemandOf(const PodInfo& pod, std::vector<std::string>* missing) const {
+  Demand demand;
+  if (const auto pods = column_ids_.find("pods"); pods != column_ids_.end()) {
+    demand.emplace_back(pods->second, 1);
+  }
+  for (const auto& [resource, amount] : pod.requests) {
+    if (amount == 0) continue;
+    if (const auto id = column_ids_.find(resource); id != column_ids_.end()) {
+      demand.emplace_back(id->second, amount);
+    } else {
+      missing->push_back(resource);
+    }
+  }
+  return demand;
 }
 
-void NodeTable::AddPod(NodeRow row, const PodInfo& pod) {
-  Use(row, pod, 1);
-  pods_[row].push_back(&pod);
-  ports_[row].insert(ports_[row].end(), pod.host_ports.begin(), pod.host_ports.end());
-  if (!pod.controller.empty()) ++siblings_[pod.controller][row];
+void NodeTable::Rank(NodeRow row) {
+  const Node& node = nodes_[row];
+  ranking_.Set(row, node.capacity, node.load, node.pods.size());
+}
+
+void NodeTable::Use(NodeRow row, const Resident& pod, int sign) {
+  Node& node = nodes_[row];
+  const Load load = LoadOf(*pod.info);
+  for (size_t i = 0; i < load.size(); ++i) node.load[i] += sign * load[i];
+  for (const auto& [column, amount] : pod.demand) {
+    ThresholdColumn& free = columns_[column].free;
+    free.Set(row, free[row] - sign * amount);
+  }
+  if (pod.nominated) {
+    node.nominated += sign;
+    with_nominated_.Set(row, node.nominated > 0);
+  }
+  if (pod.info->controller.empty()) return;
+  PodIndex::Counts& siblings = siblings_[pod.info->controller];
+  if (siblings == nullptr) siblings = std::make_shared<PodCounts>();
+  siblings->Add(row, sign);
+  if (siblings->empty()) siblings_.erase(pod.info->controller);
+}
+
+void NodeTable::AddPod(NodeRow row, const PodInfo& pod, bool nominated) {
+  Node& node = nodes_[row];
+  Demand demand = {{ColumnOf("pods"), 1}};
+  for (const auto& [resource, amount] : pod.requests) {
+    if (amount != 0) demand.emplace_back(ColumnOf(resource), amount);
+  }
+  node.pods.push_back({&pod, pod.priority, nominated, StartSeconds(pod), std::move(demand)});
+  Use(row, node.pods.back(), 1);
+  Rank(row);
+  if (pod.priority < lowest_priority_[row]) lowest_priority_.Set(row, pod.priority);
+  if (!nominated) pod_index_.Add(pod, row);
+  for (const HostPort& port : pod.host_ports) {
+    node.ports.push_back(port);
+    InsertRow(row, &ports_[port]);
+  }
 }
 
 void NodeTable::RemovePod(NodeRow row, const PodInfo& pod) {
-  const auto known = std::find(pods_[row].begin(), pods_[row].end(), &pod);
-  SKIFF_CHECK(known != pods_[row].end());
-  pods_[row].erase(known);
-  Use(row, pod, -1);
-  if (const auto siblings = siblings_.find(pod.controller); siblings != siblings_.end()) {
-    if (--siblings->second[row] == 0) siblings->second.erase(row);
-    if (siblings->second.empty()) siblings_.erase(siblings);
-  }
+  Node& node = nodes_[row];
+  const auto known = std::find_if(node.pods.begin(), node.pods.end(),
+                                  [&pod](const Resident& each) { return each.info == &pod; });
+  SKIFF_CHECK(known != node.pods.end());
+  Use(row, *known, -1);
+  if (!known->nominated) pod_index_.Remove(pod, row);
+  std::swap(*known, node.pods.back());
+  node.pods.pop_back();
+  Rank(row);
+  int64_t lowest = kAboveAllPriorities;
+  for (const Resident& each : node.pods) lowest = std::min<int64_t>(lowest, each.priority);
+  lowest_priority_.Set(row, lowest);
   for (const HostPort& port : pod.host_ports) {
-    const auto it = std::find(ports_[row].begin(), ports_[row].end(), port);
-    if (it != ports_[row].end()) ports_[row].erase(it);
+    node.ports.erase(std::find(node.ports.begin(), node.ports.end(), port));
+    if (std::find(node.ports.begin(), node.ports.end(), port) != node.ports.end()) continue;
+    RowList& rows = ports_[port];
+    EraseRow(row, &rows);
+    if (rows.empty()) ports_.erase(port);
+  }
+}
+
+void NodeTable::UpdateStartTime(NodeRow row, const PodInfo& pod) {
+  for (Resident& each : nodes_[row].pods) {
+    if (each.info == &pod) each.start = StartSeconds(pod);
   }
 }
 

@@ -1,6 +1,6 @@
-// Nodes as rows of flat arrays (architecture, decision 7). Each resource name is a column pair
-// (allocatable, used); each taint and each node's labels are interned once, so that filtering a pod
-// over all nodes is a tight loop over integers.
+// Nodes as rows of flat arrays (architecture, decision 7). Resources, labels, taints and host ports
+// are indexed so that a filter is an operation on sets of rows, 64 nodes at a time. No operation
+// visits all pods.
 //
 //   NodeTable table;
 //   table.SetNode(node);  table.AddPod(row, info);
@@ -10,25 +10,27 @@
 // Threads: belongs to one loop.
 #pragma once
 
-#include <array>
 #include <cstdint>
-#include <limits>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "api/object.h"
 #include "base/rng.h"
+#include "scheduler/label_index.h"
 #include "scheduler/node_score.h"
+#include "scheduler/pod_index.h"
 #include "scheduler/pod_info.h"
+#include "scheduler/resource_ranking.h"
+#include "scheduler/row_set.h"
+#include "scheduler/threshold_column.h"
 #include "scheduler/victims.h"
 
 namespace skiff::scheduler {
-
-using NodeRow = size_t;
 
 class Budgets;
 class PodVolumes;
@@ -41,7 +43,7 @@ struct Placement {
   // lack several resources.
   std::map<std::string, int> reasons;
   // The nodes that might take it if pods went from there.
-  std::vector<NodeRow> crowded;
+  RowSet crowded;
   std::optional<Victims> victims;  // Who is to go for it.
   // Why nobody is: why the pod may not ask for it, or else what FindVictims says of the nodes.
   std::string ineligible;
@@ -52,126 +54,139 @@ struct Placement {
   std::string Message(size_t nodes) const;
 };
 
+// Why a node fails a filter, and whether the removal of pods could change that.
+struct Rejection {
+  const char* text;
+  bool resolvable;
+};
+
+inline constexpr Rejection kPortsTaken = {
+    "node(s) didn't have free ports for the requested pod ports", true};
+
+// The nodes that have passed the filters so far.
+struct Feasible {
+  RowSet rows;
+  Placement* failures = nullptr;  // Unless null, it receives the reasons and the crowded nodes.
+
+  // Calls `narrow(&rows)`, which removes the nodes that fail for this reason.
+  template <typename Narrow>
+  void Filter(const Rejection& reason, Narrow narrow) {
+    if (failures == nullptr) return narrow(&rows);
+    RowSet rejected = rows;
+    narrow(&rows);
+    rejected.Drop(rows);
+    if (rejected.empty()) return;
+    failures->reasons[reason.text] += static_cast<int>(rejected.Count());
+    if (reason.resolvable) failures->crowded.Add(rejected);
+  }
+};
+
 class NodeTable {
  public:
-  // Adds the node or takes over its new state. Pods stay accounted.
-  void SetNode(const corev1::Node& node);
+  // Amounts above 0 by resource column, including one of "pods".
+  using Demand = absl::InlinedVector<std::pair<size_t, int64_t>, 3>;
+  // A pod on a node, with what preemption reads of it.
+  struct Resident {
+    const PodInfo* info;
+    int32_t priority;
+    bool nominated;  // The node is only reserved for it.
+    int64_t start;   // StartSeconds(*info).
+    Demand demand;
+  };
+
+  // Adds the node or takes over its new state. Pods stay accounted. Returns false if nothing
+  // changed that scheduling depends on.
+  bool SetNode(const corev1::Node& node);
   // Pods of a removed node are forgotten with it.
   void RemoveNode(const std::string& name);
   std::optional<NodeRow> Find(const std::string& name) const;
-  const std::string& Name(NodeRow row) const { return names_[row]; }
-  size_t size() const { return live_; }
+  const std::string& Name(NodeRow row) const { return labels_.name(row); }
+  size_t size() const { return rows_.size(); }
 
-  // Accounts a pod to a node. The info outlives its stay there; RemovePod takes the very same.
-  void AddPod(NodeRow row, const PodInfo& pod);
+  // Accounts a pod to a node. The info outlives its stay there; RemovePod takes the very same. The
+  // pod's labels, affinity and deletion timestamp must not change meanwhile.
+  void AddPod(NodeRow row, const PodInfo& pod, bool nominated = false);
   void RemovePod(NodeRow row, const PodInfo& pod);
-  const std::vector<const PodInfo*>& pods(NodeRow row) const { return pods_[row]; }
+  // Call when the status.startTime of an accounted pod has changed.
+  void UpdateStartTime(NodeRow row, const PodInfo& pod);
+  const std::vector<Resident>& pods(NodeRow row) const { return nodes_[row].pods; }
 
   // The node for a pod: of those that pass every filter, the one with the highest score; ties are
   // broken by `rng`. `topology`, unless null, is the pod's against this table. `first` is taken
   // before all others, if it passes. `volumes` is null for a pod without claims.
   Placement Place(const PodInfo& info, Rng& rng, Topology* topology = nullptr,
-                  std::optional<NodeRow> first = std::nullopt,
-                  const PodVolumes* volumes = nullptr) const;
+                  std::optional<NodeRow> first = std::nullopt, const PodVolumes* volumes = nullptr);
+  // Removes from `feasible` the nodes that fail a filter. The arguments are those of Place.
+  void Filter(const PodInfo& info, Topology* topology, const PodVolumes* volumes,
+              Feasible* feasible);
   // Whom to remove for a pod that Place found no node for: sets `victims` of that placement, or
   // `preemption`. In the end the table and `topology` are as they were.
   void FindVictims(const PodInfo& info, const Budgets& budgets, Rng& rng, Topology* topology,
                    Placement* placement);
 
-  // For rules over several nodes. Rows in use; a row's labels; whether the pod's node selector and
-  // required node affinity match it; whether the pod tolerates what of its taints keeps pods away.
+  // For rules over several nodes.
   std::vector<NodeRow> rows() const;
-  const google::protobuf::Map<std::string, std::string>& labels(NodeRow row) const {
-    return labels_[row];
-  }
-  bool MatchesAffinity(const corev1::Pod& pod, NodeRow row) const;
-  bool IsTolerated(const corev1::Pod& pod, NodeRow row) const;
+  const RowSet& live() const { return labels_.live(); }
+  const RowSet& with_nominated_pods() const { return with_nominated_; }
+  const Labels& labels(NodeRow row) const { return labels_.labels(row); }
+  LabelIndex& label_index() { return labels_; }
+  PodIndex& pod_index() { return pod_index_; }
+  // Removes the nodes that have a NoSchedule or NoExecute taint which the pod does not tolerate.
+  void KeepTolerated(const corev1::PodSpec& pod, RowSet* rows) const;
 
  private:
   struct Taint {
     std::string key, value, effect;
-    bool operator==(const Taint&) const = default;
+    bool IsSoft() const { return effect == "PreferNoSchedule"; }
+    auto operator<=>(const Taint&) const = default;
   };
   struct Column {
-    std::vector<int64_t> allocatable;
-    std::vector<int64_t> used;
+    std::string resource;
+    std::string shortage;  // "Insufficient cpu"
+    ThresholdColumn allocatable;
+    ThresholdColumn free;
   };
-  // What scores count: cpu in thousandths and bytes of memory. A pod without a request counts as a
-  // small one, so that such pods spread as well.
-  using Load = std::array<int64_t, 2>;
+  using Load = ResourceRanking::Load;
+  struct Node {
+    std::vector<Resident> pods;
+    std::vector<Taint> taints;
+    std::vector<HostPort> ports;
+    Load capacity = {};
+    Load load = {};
+    int nominated = 0;
+  };
+  class VictimSearch;
+
+  // A pod without a request counts as a small one, so that such pods spread as well.
   static Load LoadOf(const PodInfo& pod);
-
-  // What the pods of one priority use of a node, by column.
-  struct Share {
-    int pods = 0;
-    std::vector<int64_t> used;
-  };
-  static constexpr int32_t kLowest = std::numeric_limits<int32_t>::min();  // Of all priorities.
-
-  struct Constraints;  // A pod's, compiled against this table.
-
   size_t ColumnOf(const std::string& resource);
-  size_t TaintId(Taint taint);
+  // Resources that no node has ever had are left out, and added to `missing`.
+  Demand DemandOf(const PodInfo& pod, std::vector<std::string>* missing) const;
+  bool SetTaints(NodeRow row, std::vector<Taint> taints);
+  bool SetAllocatable(NodeRow row, const Amounts& amounts);
   // Adds to all sums what the pod takes, or (`sign` -1) subtracts it.
-  void Use(NodeRow row, const PodInfo& pod, int sign);
-  Constraints Compile(const PodInfo& info) const;
-  // Null if the node passes; else the first reason.
-  const char* RejectByKind(const Constraints& constraints, NodeRow row) const;
-  // The others note why the node does not pass, and whether it is `crowded`. RejectByRoom can leave
-  // pods below a priority out of account.
-  bool RejectByPorts(const Constraints& constraints, NodeRow row, Placement* placement) const;
-  bool RejectByRoom(const Constraints& constraints, NodeRow row, Placement* placement,
-                    int32_t without_below = kLowest) const;
-  // All that depends on the pods that are there.
-  bool RejectByPods(const Constraints& constraints, Topology* topology, NodeRow row,
-                    Placement* placement) const;
-  bool Reject(const Constraints& constraints, Topology* topology, NodeRow row,
-              Placement* placement) const;
-  std::optional<Victims> VictimsOn(NodeRow row, const Constraints& constraints,
-                                   const Budgets& budgets, Topology* topology, Placement* failures);
-  // The sum of the weights of the preferred node affinity terms that match it.
-  int PreferredAffinity(const corev1::PodSpec& spec, NodeRow row) const;
-  int64_t ScoreRoom(const Constraints& constraints, NodeRow row) const;
-  void ScoreSiblings(const PodInfo& info, Candidates* candidates) const;
-  void ScoreAll(const Constraints& constraints, const Topology* topology,
-                Candidates* candidates) const;
+  void Use(NodeRow row, const Resident& pod, int sign);
+  void Rank(NodeRow row);
+  void FilterByNode(const corev1::PodSpec& spec, Feasible* feasible);
+  void FilterByPorts(const PodInfo& info, Feasible* feasible) const;
+  void FilterByResources(const PodInfo& info, Feasible* feasible);
+  void ScoreSiblings(const PodInfo& info, Candidates* candidates);
+  void ScoreAll(const PodInfo& info, Topology* topology, Candidates* candidates);
 
-  std::vector<std::string> names_;  // Empty: a free row.
-  std::vector<bool> unschedulable_;
-  std::vector<std::vector<size_t>> taints_;  // Ids, by row.
-  std::vector<google::protobuf::Map<std::string, std::string>> labels_;
-  std::vector<std::vector<HostPort>> ports_;
-  std::vector<std::vector<const PodInfo*>> pods_;
-  std::vector<std::map<int32_t, Share>> shares_;  // By priority.
-  std::vector<size_t> zones_;                     // Ids, by row; 0: it has no such label.
-  absl::flat_hash_map<std::string, size_t> zone_ids_;
-  // By the uid of a controller: how many of its pods each row has.
-  absl::flat_hash_map<std::string, absl::flat_hash_map<NodeRow, int>> siblings_;
-  std::vector<Load> loads_;  // By row.
-  std::vector<Column> columns_;
-  absl::flat_hash_map<std::string, size_t> column_ids_;
-  std::vector<Taint> taint_table_;
   absl::flat_hash_map<std::string, NodeRow> rows_;
   std::vector<NodeRow> free_rows_;
-  size_t live_ = 0;
-};
-
-struct NodeTable::Constraints {
-  const PodInfo* info = nullptr;
-  const PodVolumes* volumes = nullptr;
-  // The nodes that the pod's affinity names, as that of a DaemonSet's pod does; empty: any.
-  std::set<std::string> named;
-  Load load = {};
-  bool tolerates_unschedulable = false;
-  std::vector<bool> taint_blocks;    // By taint id: NoSchedule or NoExecute, not tolerated.
-  std::vector<bool> taint_dislikes;  // By taint id: PreferNoSchedule, not tolerated.
-  struct Request {
-    size_t column;
-    int64_t amount;
-    std::string reason;
-  };
-  std::vector<Request> requests;
-  std::vector<std::string> missing;  // Requested, but no node has ever had it.
+  std::vector<Node> nodes_;
+  LabelIndex labels_;
+  RowSet unschedulable_;
+  RowSet with_nominated_;
+  std::map<Taint, RowList> taints_;
+  std::map<HostPort, RowList> ports_;
+  std::vector<Column> columns_;
+  absl::flat_hash_map<std::string, size_t> column_ids_;
+  ThresholdColumn lowest_priority_;  // Of the pods on each node.
+  ResourceRanking ranking_;
+  PodIndex pod_index_;
+  absl::flat_hash_map<std::string, PodIndex::Counts> siblings_;  // By the uid of a controller.
 };
 
 }  // namespace skiff::scheduler

@@ -23,8 +23,8 @@ namespace {
 void AddHostPorts(const corev1::Container& container, std::vector<HostPort>* ports) {
   for (const corev1::ContainerPort& port : container.ports()) {
     if (port.host_port() == 0) continue;
-    ports->push_back({port.protocol().empty() ? "TCP" : port.protocol(),
-                      port.host_ip().empty() ? "0.0.0.0" : port.host_ip(), port.host_port()});
+    ports->push_back({port.protocol().empty() ? "TCP" : port.protocol(), port.host_port(),
+                      port.host_ip().empty() ? "0.0.0.0" : port.host_ip()});
   }
 }
 

@@ -2,6 +2,7 @@
 // constraints that decide where it may run.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -17,11 +18,14 @@ using Amounts = absl::btree_map<std::string, int64_t>;
 
 struct HostPort {
   std::string protocol;
-  std::string ip;  // "0.0.0.0" where the pod names none.
   int32_t port = 0;
+  std::string ip;  // "0.0.0.0" where the pod names none.
   bool Conflicts(const HostPort& other) const;
-  bool operator==(const HostPort& other) const = default;
+  auto operator<=>(const HostPort& other) const = default;
 };
+
+// Whether a pod goes to the emptiest or to the fullest node that fits.
+enum class Strategy { kSpread, kBinPack };
 
 struct PodInfo {
   std::string key;  // "namespace/name"
@@ -31,6 +35,7 @@ struct PodInfo {
   int32_t priority = 0;
   std::string controller;  // The uid of the one whose pods are to be apart; empty: none.
   bool evicted = false;    // It ends, or soon will, to make room for a more important one.
+  Strategy strategy = Strategy::kSpread;
   // As it is now. Whoever keeps the info keeps the pod.
   const corev1::Pod* pod = nullptr;
 };

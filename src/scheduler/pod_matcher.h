@@ -1,9 +1,13 @@
 // Which pods a rule about neighbours means: by their labels and their namespace.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/types/span.h"
 #include "api/object.h"
 #include "api/selector.h"
 
@@ -13,26 +17,35 @@ using Labels = google::protobuf::Map<std::string, std::string>;
 // The labels of every namespace, by its name.
 using Namespaces = absl::flat_hash_map<std::string, Labels>;
 
-// The constraint's selector, with the values that `labels` (the pod's own) has for its
-// matchLabelKeys. An absent selector matches nothing.
-api::LabelSelector SelectorOf(const corev1::TopologySpreadConstraint& constraint,
-                              const Labels& labels);
-
-// Of a term of `owner`'s pod affinity or anti-affinity. Both outlive it, and so do the namespaces.
-class TermMatcher {
+// The compiled selectors of a rule, including the values that the rule's owner has for its
+// matchLabelKeys. An absent label selector matches nothing. It refers to neither rule nor owner.
+class PodMatcher {
  public:
-  TermMatcher(const corev1::PodAffinityTerm& term, const corev1::Pod& owner,
-              const Namespaces& namespaces);
-  bool Matches(const corev1::Pod& pod) const;
+  using Terms = absl::Span<const corev1::PodAffinityTerm* const>;
+  struct Clause {
+    api::LabelSelector labels;
+    std::set<std::string> namespaces;
+    std::optional<api::LabelSelector> namespace_selector;  // Selects further namespaces.
+  };
+
+  // Matches the pods that match all the terms.
+  PodMatcher(Terms terms, const corev1::Pod& owner);
+  // Matches the selected pods of the owner's namespace that are not terminating.
+  PodMatcher(const corev1::TopologySpreadConstraint& constraint, const corev1::Pod& owner);
+
+  // Appends a key for caching. Rules with equal signatures match the same pods.
+  static void AppendSignature(Terms terms, const corev1::Pod& owner, std::string* out);
+  static void AppendSignature(const corev1::TopologySpreadConstraint& constraint,
+                              const corev1::Pod& owner, std::string* out);
+
+  bool Matches(const corev1::Pod& pod, const Namespaces& namespaces) const;
+  bool MatchesNothing() const;
+  bool ReadsNamespaceLabels() const;
+  const std::vector<Clause>& clauses() const { return clauses_; }
 
  private:
-  bool MeansNamespace(const std::string& name) const;
-
-  const corev1::PodAffinityTerm& term_;
-  const std::string& home_;
-  const Namespaces& namespaces_;
-  const api::LabelSelector selector_;
-  api::LabelSelector namespace_selector_ = api::LabelSelector::Nothing();
+  std::vector<Clause> clauses_;
+  bool skips_terminating_ = false;
 };
 
 }  // namespace skiff::scheduler

@@ -9,24 +9,21 @@ namespace skiff::scheduler {
 
 void Scheduler::Nominate(Pod& pod, const std::string& node) {
   if (pod.nominated ? pod.node == node : node.empty()) return;
-  const bool frees = pod.nominated;
+  const std::string freed = pod.nominated ? pod.node : "";
   Release(pod);
-  if (frees) RetryUnschedulable();
-  if (node.empty()) return;
-  Account(pod, node);
-  if (pod.node.empty()) return;  // Until the node is seen.
-  pod.nominated = true;
-  nominated_.insert({pod.info.priority, pod.info.key});
+  if (!freed.empty()) OnRoomChanged(freed);
+  if (!node.empty()) Account(pod, node, /*nominated=*/true);
 }
 
-void Scheduler::HeedNomination(Pod& pod, const api::ObjectPtr& before) {
+bool Scheduler::HeedNomination(Pod& pod, const api::ObjectPtr& before) {
   const std::string& node = pod.info.pod->status().nominated_node_name();
   const bool changed = before == nullptr
                            ? !node.empty()
                            : before->As<corev1::Pod>().status().nominated_node_name() != node;
-  if (!changed || node == pod.told_node) return;
+  if (!changed || node == pod.told_node) return false;
   pod.told_node = node;
   Nominate(pod, node);
+  return true;
 }
 
 std::string Scheduler::WhyIneligible(const Pod& pod, const Placement& placement) const {
@@ -34,13 +31,11 @@ std::string Scheduler::WhyIneligible(const Pod& pod, const Placement& placement)
     return "not eligible due to preemptionPolicy=Never.";
   }
   if (!pod.nominated) return "";
-  const NodeRow row = *table_.Find(pod.node);
-  const auto& crowded = placement.crowded;
   // There the end of others does not help any more.
-  if (std::find(crowded.begin(), crowded.end(), row) == crowded.end()) return "";
-  const auto& pods = table_.pods(row);
-  const bool ending = std::any_of(pods.begin(), pods.end(), [&](const PodInfo* other) {
-    return other->evicted && other->priority < pod.info.priority;
+  if (!placement.crowded.Contains(pod.row)) return "";
+  const auto& pods = table_.pods(pod.row);
+  const bool ending = std::any_of(pods.begin(), pods.end(), [&](const NodeTable::Resident& other) {
+    return other.priority < pod.info.priority && other.info->evicted;
   });
   return ending ? "not eligible due to a terminating pod on the nominated node." : "";
 }
@@ -48,15 +43,12 @@ std::string Scheduler::WhyIneligible(const Pod& pod, const Placement& placement)
 void Scheduler::Preempt(Pod& pod, const Victims& victims) {
   const std::string node = table_.Name(victims.row);
   // Less important ones that wait for the same node look for another.
-  std::vector<std::string> outdone;
-  for (const auto& [priority, key] : nominated_) {
-    if (priority >= pod.info.priority) break;
-    if (pods_.at(key).node == node) outdone.push_back(key);
-  }
-  for (const std::string& key : outdone) {
-    Release(pods_.at(key));
-    restricted_.erase(key);
-    if (unschedulable_.erase(key) > 0) Enqueue(key);
+  if (const auto waiting = nominated_by_node_.find(node); waiting != nominated_by_node_.end()) {
+    for (const auto& [position, other] : PodsInOrder(waiting->second)) {
+      if (other->info.priority >= pod.info.priority) continue;
+      Release(*other);
+      if (other->parked) Enqueue(*other);
+    }
   }
   Nominate(pod, node);
   std::map<std::string, api::ObjectPtr> going;
@@ -76,32 +68,33 @@ void Scheduler::Preempt(Pod& pod, const Victims& victims) {
     writes.push_back(client::Write::Delete(*victim.object));
   }
   if (writes.empty()) return;
-  ++in_flight_;
-  client_->Commit(client::By("kube-scheduler", std::move(writes)), loop_,
-                  [this, alive = alive_, key = pod.info.key, going = std::move(going),
-                   message = absl::StrCat("Preempted by pod ", pod.info.uid, " on node ", node)](
-                      absl::StatusOr<client::WriteResult> result) {
-                    if (!*alive) return;
-                    --in_flight_;
-                    OnPreempted(key, going, message, result.status());
-                  });
+  Commit(&updates_, std::move(writes),
+         [this, key = pod.info.key, order = pod.order, going = std::move(going),
+          message = absl::StrCat("Preempted by pod ", pod.info.uid, " on node ", node)](
+             const absl::Status& status) {
+           if (!status.ok()) {
+             logger_.Warning("making room for %s failed: %s", key, status.message());
+           }
+           OnPreempted(Find(key, order), going, message, status);
+         });
 }
 
-void Scheduler::OnPreempted(const std::string& key,
-                            const std::map<std::string, api::ObjectPtr>& victims,
+void Scheduler::OnPreempted(Pod* pod, const std::map<std::string, api::ObjectPtr>& victims,
                             const std::string& message, const absl::Status& status) {
   if (status.ok()) {
-    for (const auto& [name, victim] : victims) record_(*victim, "Normal", "Preempted", message);
+    for (const auto& [name, victim] : victims) Record(*victim, "Normal", "Preempted", message);
     return;
   }
-  logger_.Warning("making room for %s failed: %s", key, status.message());
   for (const auto& [name, victim] : victims) {
     const auto known = pods_.find(name);
-    if (known != pods_.end()) known->second.info.evicted = false;
+    // The commit of another preemptor may have deleted the same victim.
+    if (known != pods_.end() && !known->second.object->meta().has_deletion_timestamp()) {
+      known->second.info.evicted = false;
+    }
   }
   // One of them has changed, or is gone. What is refused is asked for again with the next reminder.
   if (absl::IsAborted(status) || absl::IsNotFound(status) || absl::IsUnavailable(status)) {
-    TryAgain(key);
+    if (pod != nullptr) TryAgain(*pod);
   }
 }
 

@@ -5,21 +5,24 @@
 // Threads: Start and Stop from any thread but the loop's; everything else happens on the loop.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <tuple>
 #include <vector>
 
+#include "absl/container/node_hash_map.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "client/client.h"
+#include "client/event_recorder.h"
 #include "scheduler/budgets.h"
+#include "scheduler/commit_batcher.h"
 #include "scheduler/node_table.h"
-#include "scheduler/pod_matcher.h"
-#include "scheduler/topology.h"
+#include "scheduler/pod_state.h"
+#include "scheduler/scheduling_queue.h"
 
 namespace skiff::scheduler {
 
@@ -31,7 +34,8 @@ class VolumeBinding;
 
 class Scheduler {
  public:
-  // Everything given outlives it. `record` is called on the loop.
+  // Everything given outlives it. `record` is called on the loop; if it is null, the scheduler
+  // writes Events itself, in batches.
   Scheduler(client::Client* client, Executor* loop, RecordEvent record, Logger logger,
             Metrics* metrics);
   ~Scheduler();
@@ -56,77 +60,91 @@ class Scheduler {
   View Inspect() const;
 
  private:
-  struct Pod {
-    api::ObjectPtr object;
-    PodInfo info;
-    std::string node;        // Accounted to it; empty: to none.
-    bool assumed = false;    // Placed here, the binding not yet seen in the watch.
-    bool nominated = false;  // The node is only kept for it, while others go.
-    uint64_t order = 0;      // Of its first sight.
-    std::string why_not;     // The last reason it could not be placed,
-    std::string told_node;   // the node that was kept for it then, and when it was told.
-    absl::Time told_at = absl::InfinitePast();
-    int failed_bindings = 0;     // In a row.
-    std::string failed_because;  // The last of them.
-    bool concerned = false;      // Has rules about its neighbours,
-    bool restricted = false;     // some of which decide where it may be.
-    bool has_claims = false;
-  };
+  using Pod = PodState;
   // What waits is tried again, and told of, at least so often.
   static constexpr absl::Duration kReminder = absl::Minutes(5);
-  using QueueKey = std::tuple<int32_t, uint64_t, std::string>;  // -priority, order, pod key
 
-  using OnEvents = void (Scheduler::*)(std::vector<client::WatchEvent> events);
-  std::unique_ptr<client::Watch> Watch(const api::ResourceInfo& resource, OnEvents on_events);
-  // What there was when the watch began has been seen.
-  void Note(const client::WatchEvent& event, bool* seen);
+  using OnEvent = void (Scheduler::*)(const client::WatchEvent& event);
+  struct EventBatch {
+    OnEvent handle;
+    bool* seen;  // Set once what there was when the watch began has been seen.
+    std::vector<client::WatchEvent> events;
+    size_t next = 0;
+  };
+  std::unique_ptr<client::Watch> Watch(const api::ResourceInfo& resource, OnEvent handle,
+                                       bool* seen);
+  // Handles a bounded part of the backlog. Pass continues with the rest.
+  void HandleEvents();
   bool SeesAll() const { return nodes_seen_ && pods_seen_ && namespaces_seen_ && budgets_seen_; }
-  void OnNodes(std::vector<client::WatchEvent> events);
-  void OnNamespaces(std::vector<client::WatchEvent> events);
-  void OnBudgets(std::vector<client::WatchEvent> events);
-  void OnPods(std::vector<client::WatchEvent> events);
+  bool IsOurs(const corev1::Pod& pod) const;
+  // Why nobody here looks for a node for it; empty: somebody does, or it is on its way out.
+  std::string WhyNotOurs(const corev1::Pod& pod) const;
+  void OnNode(const client::WatchEvent& event);
+  void OnNodeDeleted(const std::string& name);
+  void OnNamespace(const client::WatchEvent& event);
+  void OnBudget(const client::WatchEvent& event);
   void OnPod(const client::WatchEvent& event);
-  Pod& Meet(const std::string& key, const corev1::Pod& now);
-  void Forget(const std::string& key);
+  Pod& Meet(const std::string& key, const api::ObjectPtr& object);
+  // Takes over a new state of a known pod. Returns true if its labels or its spec changed.
+  bool Update(Pod& pod, const api::ObjectPtr& object);
+  void Forget(Pod& pod);
+  // Returns null if the pod is gone, even if another one has its name now.
+  Pod* Find(const std::string& key, uint64_t order);
   void Restart(absl::Status why);
   // The pod asks for other resources than it did, or holds others.
   void Resize(Pod& pod);
   // Nothing has changed yet that makes another attempt worth while.
-  bool Waits(const std::string& key) const {
-    return unschedulable_.contains(key) || retries_.contains(key);
-  }
-  void Account(Pod& pod, const std::string& node);
+  bool Waits(const Pod& pod) const { return pod.parked || retries_.contains(pod.info.key); }
+  void Account(Pod& pod, const std::string& node, bool nominated = false);
   void Release(Pod& pod);
-  void Enqueue(const std::string& key);
-  void RetryUnschedulable();
-  // Those that wait for other pods rather than for nodes.
-  void RetryRestricted();
+  // Adds an accounted pod to the table or removes it, without releasing its node.
+  void SetInTable(Pod& pod, bool in_table);
+  // Takes the nominations of pods below this priority out of the table, and puts the others back.
+  void YieldNominationsBelow(int32_t priority);
+  void Enqueue(Pod& pod);
+  void Notify(Changes changes);
+  // Retries the pods that are nominated to this node, and notes kRoomChanged for the others.
+  void OnRoomChanged(const std::string& node);
   // Events are forgotten after an hour: what still waits is told of again.
   void Remind();
-  void Retry(const std::string& key, int failures);
-  // The rules about its neighbours; null: there are none.
-  std::unique_ptr<Topology> NeighboursOf(const Pod& pod) const;
-  Placement Place(const Pod& pod, const PodVolumes* volumes = nullptr);
+  void Retry(Pod& pod, int failures);
+  // Sets `restricted` if rules about neighbours took part in the decision.
+  Placement Place(Pod& pod, const PodVolumes* volumes, bool* restricted);
   // Places a pod that has claims. Returns nothing if the pod now waits for its volumes.
-  std::optional<Placement> PlaceWithVolumes(Pod& pod);
+  std::optional<Placement> PlaceWithVolumes(Pod& pod, bool* restricted);
+  PodVolumes ExamineVolumes(const Pod& pod);
+  // Adds the pod to `claim_users_`, or removes it.
+  void IndexClaims(const Pod& pod, bool add);
   bool IsClaimInUse(const Pod& pod, const std::string& claim) const;
-  void RetryPodsWithClaims();
+  // Parks a pod in a class of its own.
+  void ParkAlone(Pod& pod, Changes changes);
   void PostPass();
   void Pass();
-  void OnUnplaced(Pod& pod, const Placement& placement);
+  // One scheduling attempt. Returns its cost, in attempts that find a node at once.
+  size_t Attempt(Pod& pod);
+  // Accounts the pod to its chosen node, ahead of the binding.
+  void Assume(Pod& pod, NodeRow row);
+  void OnUnplaced(Pod& pod, const Placement& placement, bool restricted);
   // Keeps that node for the pod, and no other; empty: none.
   void Nominate(Pod& pod, const std::string& node);
   // Others may do so as well, with the status that was not so `before` (null: the pod is new).
-  void HeedNomination(Pod& pod, const api::ObjectPtr& before);
+  // Returns true if the nomination changed.
+  bool HeedNomination(Pod& pod, const api::ObjectPtr& before);
   // Why nobody is removed for the pod now; empty: somebody may be.
   std::string WhyIneligible(const Pod& pod, const Placement& placement) const;
   void Preempt(Pod& pod, const Victims& victims);
-  void OnPreempted(const std::string& key, const std::map<std::string, api::ObjectPtr>& victims,
+  void OnPreempted(Pod* pod, const std::map<std::string, api::ObjectPtr>& victims,
                    const std::string& message, const absl::Status& status);
   // Sooner than the cluster changes.
-  void TryAgain(const std::string& key);
-  void Bind(std::vector<std::string> keys);
-  void OnBound(const std::vector<std::string>& keys, absl::Status status);
+  void TryAgain(Pod& pod);
+  // Commits through `batcher`. `done` is not called after Stop.
+  void Commit(CommitBatcher* batcher, std::vector<client::Write> writes,
+              absl::AnyInvocable<void(const absl::Status&) &&> done);
+  // Binds assumed pods, all or none.
+  void Bind(absl::Span<Pod* const> pods);
+  void OnBound(Pod& pod, const absl::Status& status);
+  void Record(const api::Object& pod, absl::string_view type, absl::string_view reason,
+              std::string message);
   // Tells of it, and sets the condition PodScheduled.
   void ReportFailure(Pod& pod, const std::string& reason, const std::string& message);
 
@@ -137,17 +155,23 @@ class Scheduler {
   prometheus::Counter& bound_;
   prometheus::Counter& unschedulable_attempts_;
 
+  // Separate batches, so that a rejected status update or Event does not delay bindings.
+  CommitBatcher bindings_;
+  CommitBatcher updates_;
+  CommitBatcher event_writes_;
+  client::EventRecorder events_;
+
+  std::deque<EventBatch> backlog_;
   NodeTable table_;
-  std::map<std::string, Pod> pods_;
+  absl::node_hash_map<std::string, Pod> pods_;
   std::map<std::string, std::set<std::string>> waiting_for_node_;  // Bound to a node not yet seen.
-  std::set<QueueKey> queue_;
-  std::set<std::string> unschedulable_;
-  std::set<std::string> restricted_;  // Of these, the ones that wait for other pods as well.
-  std::set<std::string> affecting_;   // Pods that keep others away, or draw them.
-  std::set<std::string> retries_;     // What failed, and waits for another attempt.
-  std::set<std::pair<int32_t, std::string>> nominated_;  // Priority and key of such pods.
+  SchedulingQueue queue_;
+  std::set<std::string> retries_;  // What failed, and waits for another attempt.
+  PodsInOrder nominated_;
+  std::map<std::string, PodsInOrder> nominated_by_node_;
+  int32_t yield_below_ = 0;                                  // See YieldNominationsBelow.
+  std::map<std::string, std::set<const Pod*>> claim_users_;  // By "namespace/claim".
   Budgets budgets_;
-  Namespaces namespaces_;
   std::unique_ptr<VolumeBinding> volumes_;  // Null until a pod has a claim.
   bool nodes_seen_ = false;
   bool pods_seen_ = false;

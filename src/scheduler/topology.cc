@@ -7,6 +7,13 @@ namespace {
 
 using Terms = google::protobuf::RepeatedPtrField<corev1::PodAffinityTerm>;
 
+constexpr Rejection kUnlabelled = {
+    "node(s) didn't match pod topology spread constraints (missing required label)", false};
+constexpr Rejection kUneven = {"node(s) didn't match pod topology spread constraints", true};
+constexpr Rejection kFriendless = {"node(s) didn't match pod affinity rules", false};
+constexpr Rejection kFoes = {"node(s) didn't match pod anti-affinity rules", true};
+constexpr Rejection kRepelled = {"node(s) didn't satisfy existing pods anti-affinity rules", true};
+
 const Terms& Affinity(const corev1::Pod& pod) {
   return pod.spec().affinity().pod_affinity().required_during_scheduling_ignored_during_execution();
 }
@@ -24,176 +31,175 @@ bool Forbids(const corev1::TopologySpreadConstraint& constraint) {
 
 }  // namespace
 
-bool Topology::Concerns(const corev1::Pod& pod) {
-  return AffectsOthers(pod) || !pod.spec().topology_spread_constraints().empty();
-}
-
-bool Topology::Restricts(const corev1::Pod& pod) {
-  const auto& constraints = pod.spec().topology_spread_constraints();
-  return !Affinity(pod).empty() || !AntiAffinity(pod).empty() ||
-         std::any_of(constraints.begin(), constraints.end(), Forbids);
-}
-
-bool Topology::AffectsOthers(const corev1::Pod& pod) {
-  return pod.spec().affinity().has_pod_affinity() || pod.spec().affinity().has_pod_anti_affinity();
-}
-
-Topology::Topology(const corev1::Pod& pod, const NodeTable& table,
-                   const std::vector<PlacedPod>& placed, const Namespaces& namespaces,
-                   const std::vector<PlacedPod>& expected)
-    : pod_(pod),
-      table_(table),
-      namespaces_(namespaces),
-      spreads_(CompileSpread(/*forbids=*/true)),
-      affinity_(CompileTerms(Affinity(pod))),
-      matches_itself_(MatchesAll(pod)),
-      anti_affinity_(CompileTerms(AntiAffinity(pod))),
-      wishes_(CompileSpread(/*forbids=*/false)) {
-  for (const PlacedPod& other : placed) {
-    Count(other, 1);
-    CountSpread(other, 1, &wishes_);
+Topology::Topology(const corev1::Pod& pod, NodeTable* table)
+    : pod_(pod), table_(*table), index_(table->pod_index()), spreads_(CompileSpread(true)) {
+  const Terms& affinity = Affinity(pod);
+  const PodMatcher::Terms all(affinity.data(), affinity.size());
+  for (const auto& term : affinity) affinity_.push_back(CompileTerm(all, term.topology_key()));
+  for (const auto& term : AntiAffinity(pod)) {
+    anti_affinity_.push_back(CompileTerm({&term}, term.topology_key()));
   }
-  for (const PlacedPod& other : expected) expected_[other.row].push_back(other);
-  CompilePull(placed);
+  CompileRulesOfOthers();
 }
 
-const std::string* Topology::Label(NodeRow row, const std::string& key) const {
-  const auto& labels = table_.labels(row);
-  const auto at = labels.find(key);
-  return at == labels.end() ? nullptr : &at->second;
-}
-
-int Topology::Spread::Least() const {
-  const bool too_few =
-      rule->has_min_domains() && static_cast<int>(counts.size()) < rule->min_domains();
-  return tally.empty() || too_few ? 0 : tally.begin()->first;
-}
-
-// Every domain begins with none.
+// Pods count on the nodes that have all the keys, and that the pod could be on (nodeAffinityPolicy,
+// nodeTaintsPolicy).
 std::vector<Topology::Spread> Topology::CompileSpread(bool forbids) const {
   std::vector<Spread> out;
-  for (const auto& rule : pod_.spec().topology_spread_constraints()) {
-    if (Forbids(rule) != forbids) continue;
-    api::LabelSelector selector = SelectorOf(rule, pod_.metadata().labels());
-    const bool self = selector.Matches(pod_.metadata().labels());
-    out.push_back({&rule, rule.topology_key(), std::move(selector), self, {}, {}});
+  const auto& constraints = pod_.spec().topology_spread_constraints();
+  if (std::none_of(constraints.begin(), constraints.end(),
+                   [forbids](const auto& each) { return Forbids(each) == forbids; })) {
+    return out;
   }
-  for (Spread& spread : out) {
-    for (const NodeRow row : table_.rows()) {
-      if (Counts(out, spread, row)) spread.counts[*Label(row, spread.key)];
-    }
-    if (!spread.counts.empty()) spread.tally[0] = static_cast<int>(spread.counts.size());
+  LabelIndex& labels = table_.label_index();
+  RowSet with_all_keys = table_.live();
+  for (const auto& each : constraints) {
+    if (Forbids(each) == forbids) with_all_keys.Keep(labels.Key(each.topology_key())->labelled());
   }
-  return out;
-}
-
-// Those do that have all the keys, and that the pod could be on (nodeAffinityPolicy,
-// nodeTaintsPolicy).
-bool Topology::Counts(const std::vector<Spread>& spreads, const Spread& one, NodeRow row) const {
-  return std::all_of(spreads.begin(), spreads.end(),
-                     [&](const Spread& each) { return Label(row, each.key) != nullptr; }) &&
-         (one.rule->node_affinity_policy() == "Ignore" || table_.MatchesAffinity(pod_, row)) &&
-         (one.rule->node_taints_policy() != "Honor" || table_.IsTolerated(pod_, row));
-}
-
-void Topology::CountSpread(const PlacedPod& other, int change, std::vector<Spread>* spreads) const {
-  const metav1::ObjectMeta& meta = other.pod->metadata();
-  if (meta.has_deletion_timestamp() || meta.namespace_() != pod_.metadata().namespace_()) return;
-  for (Spread& spread : *spreads) {
+  for (const auto& each : constraints) {
+    if (Forbids(each) != forbids) continue;
+    RowSet eligible = with_all_keys;
+    if (each.node_affinity_policy() != "Ignore") labels.KeepSelected(pod_.spec(), &eligible);
+    if (each.node_taints_policy() == "Honor") table_.KeepTolerated(pod_.spec(), &eligible);
+    Spread& spread = out.emplace_back();
+    Rule& rule = spread.rule;
+    rule.selector = index_.Select(each, pod_);
+    spread.self = index_.Matches(*rule.selector, pod_) ? 1 : 0;
     // An empty one counts nobody, though it matches everybody.
-    if (spread.selector.empty() || !spread.selector.Matches(meta.labels()) ||
-        !Counts(*spreads, spread, other.row)) {
-      continue;
-    }
-    int& count = spread.counts[*Label(other.row, spread.key)];
-    if (--spread.tally[count] == 0) spread.tally.erase(count);
-    count += change;
-    ++spread.tally[count];
-  }
-}
-
-std::vector<Topology::Term> Topology::CompileTerms(const Terms& terms) const {
-  std::vector<Term> out;
-  for (const auto& term : terms) {
-    out.push_back({term.topology_key(), TermMatcher(term, pod_, namespaces_)});
+    if (rule.selector->matcher.clauses()[0].labels.empty()) rule.selector = nullptr;
+    rule.counts = index_.ByDomain(rule.selector == nullptr ? std::make_shared<PodCounts>()
+                                                           : index_.Members(rule.selector.get()),
+                                  labels.Key(each.topology_key()), &eligible);
+    spread.max_skew = each.max_skew();
+    spread.too_few = static_cast<int>(rule.counts->domains()) < each.min_domains();
   }
   return out;
 }
 
-bool Topology::MatchesAll(const corev1::Pod& other) const {
-  return std::all_of(affinity_.begin(), affinity_.end(),
-                     [&](const Term& term) { return term.matcher.Matches(other); });
+Topology::Rule Topology::CompileTerm(PodMatcher::Terms terms, const std::string& key) const {
+  Rule rule;
+  rule.selector = index_.Select(terms, pod_);
+  rule.counts = index_.ByDomain(index_.Members(rule.selector.get()), table_.label_index().Key(key));
+  return rule;
 }
 
-void Topology::CountIn(const std::string& key, NodeRow row, int change, Domains* domains) const {
-  const std::string* value = Label(row, key);
-  if (value == nullptr) return;
-  const Domain domain(key, *value);
-  int& count = (*domains)[domain];
-  count += change;
-  if (count == 0) domains->erase(domain);
-}
-
-void Topology::Count(const PlacedPod& other, int change) {
-  CountSpread(other, change, &spreads_);
-  if (!affinity_.empty() && MatchesAll(*other.pod)) {
-    for (const Term& term : affinity_) CountIn(term.key, other.row, change, &friends_);
-  }
-  for (const Term& term : anti_affinity_) {
-    if (term.matcher.Matches(*other.pod)) CountIn(term.key, other.row, change, &foes_);
-  }
-  for (const auto& term : AntiAffinity(*other.pod)) {
-    if (Label(other.row, term.topology_key()) != nullptr &&
-        TermMatcher(term, *other.pod, namespaces_).Matches(pod_)) {
-      CountIn(term.topology_key(), other.row, change, &repelled_);
+void Topology::CompileRulesOfOthers() {
+  if (!index_.has_owners()) return;
+  for (const PodIndex::Selector* selector : index_.Matching(pod_)) {
+    for (const auto& [term, owners] : selector->owners) {
+      const auto& [key, weight] = term;
+      auto counts = index_.ByDomain(owners, table_.label_index().Key(key));
+      if (weight == PodIndex::kForbids) {
+        repelling_.push_back(std::move(counts));
+      } else {
+        pulls_.push_back({std::move(counts), weight});
+      }
     }
   }
+}
+
+// The first of a group that wants to be together may be anywhere.
+bool Topology::IsFirstOfGroup() const {
+  return !affinity_.empty() &&
+         std::all_of(affinity_.begin(), affinity_.end(),
+                     [](const Rule& rule) { return rule.counts->total() + rule.assumed == 0; }) &&
+         index_.Matches(*affinity_[0].selector, pod_);
+}
+
+void Topology::Filter(Feasible* feasible) {
+  for (const Spread& spread : spreads_) {
+    const DomainCounts& counts = *spread.rule.counts;
+    feasible->Filter(kUnlabelled, [&](RowSet* rows) { rows->Keep(counts.column().labelled()); });
+    const int64_t most =
+        int64_t{spread.max_skew} - spread.self + (spread.too_few ? 0 : counts.Least());
+    feasible->Filter(kUneven, [&](RowSet* rows) {
+      for (const auto& [count, level] : counts.levels()) {
+        if (count > most) rows->Drop(level.rows);
+      }
+    });
+  }
+  const bool is_first = IsFirstOfGroup();
+  for (const Rule& rule : affinity_) {
+    feasible->Filter(kFriendless, [&](RowSet* rows) {
+      rows->Keep(is_first ? rule.counts->column().labelled() : rule.counts->occupied());
+    });
+  }
+  for (const Rule& rule : anti_affinity_) {
+    feasible->Filter(kFoes, [&](RowSet* rows) { rows->Drop(rule.counts->occupied()); });
+  }
+  for (const auto& counts : repelling_) {
+    feasible->Filter(kRepelled, [&](RowSet* rows) { rows->Drop(counts->occupied()); });
+  }
+  RowSet reserved = table_.with_nominated_pods();
+  reserved.Keep(feasible->rows);
+  reserved.ForEach([&](NodeRow row) {
+    const Rejection* reason = Reject(row);
+    if (reason == nullptr) return;
+    rejected_for_nominated_ = true;
+    feasible->Filter(*reason, [row](RowSet* rows) { rows->Set(row, false); });
+  });
+}
+
+void Topology::Assume(const corev1::Pod& other, NodeRow row, int change) {
+  const auto assume = [&](Rule& rule) {
+    if (rule.selector != nullptr && rule.counts->Includes(row) &&
+        index_.Matches(*rule.selector, other)) {
+      rule.assumed += change;
+    }
+  };
+  for (Spread& spread : spreads_) assume(spread.rule);
+  std::for_each(affinity_.begin(), affinity_.end(), assume);
+  std::for_each(anti_affinity_.begin(), anti_affinity_.end(), assume);
+  for (const auto& term : AntiAffinity(other)) {
+    if (table_.labels(row).contains(term.topology_key()) &&
+        index_.Matches(*index_.Select({&term}, other), pod_)) {
+      assumed_repelling_ += change;
+    }
+  }
+}
+
+void Topology::ClearAssumptions() {
+  for (Spread& spread : spreads_) spread.rule.assumed = 0;
+  for (Rule& rule : affinity_) rule.assumed = 0;
+  for (Rule& rule : anti_affinity_) rule.assumed = 0;
+  assumed_repelling_ = 0;
 }
 
 // The rules are to hold whether those that a node is kept for come there or not.
-const Topology::Reason* Topology::Reject(NodeRow row) {
-  const Reason* reason = Judge(row);
-  const auto expected = expected_.find(row);
-  if (reason != nullptr || expected == expected_.end()) return reason;
-  for (const PlacedPod& other : expected->second) Count(other, 1);
+const Rejection* Topology::Reject(NodeRow row) {
+  const Rejection* reason = Judge(row);
+  if (reason != nullptr || !table_.with_nominated_pods().Contains(row)) return reason;
+  const auto assume_nominated = [&](int change) {
+    for (const NodeTable::Resident& other : table_.pods(row)) {
+      if (other.nominated) Assume(*other.info->pod, row, change);
+    }
+  };
+  assume_nominated(1);
   reason = Judge(row);
-  for (const PlacedPod& other : expected->second) Count(other, -1);
+  assume_nominated(-1);
   return reason;
 }
 
-const Topology::Reason* Topology::Judge(NodeRow row) const {
-  static const Reason kUnlabelled = {
-      "node(s) didn't match pod topology spread constraints (missing required label)", false};
-  static const Reason kUneven = {"node(s) didn't match pod topology spread constraints", true};
-  static const Reason kFriendless = {"node(s) didn't match pod affinity rules", false};
-  static const Reason kFoes = {"node(s) didn't match pod anti-affinity rules", true};
-  static const Reason kRepelled = {"node(s) didn't satisfy existing pods anti-affinity rules",
-                                   true};
+const Rejection* Topology::Judge(NodeRow row) const {
+  const auto count = [row](const Rule& rule) { return rule.counts->At(row) + rule.assumed; };
   for (const Spread& spread : spreads_) {
-    const std::string* value = Label(row, spread.key);
-    if (value == nullptr) return &kUnlabelled;
-    const auto at = spread.counts.find(*value);
-    const int count = at == spread.counts.end() ? 0 : at->second;
-    if (count + (spread.self ? 1 : 0) - spread.Least() > spread.rule->max_skew()) return &kUneven;
+    const Rule& rule = spread.rule;
+    if (!rule.counts->column().labelled().Contains(row)) return &kUnlabelled;
+    const int least = spread.too_few      ? 0
+                      : rule.assumed == 0 ? rule.counts->Least()
+                                          : rule.counts->LeastAfter(row, rule.assumed);
+    if (count(rule) + spread.self - least > spread.max_skew) return &kUneven;
   }
-  // The first of a group that wants to be together may be anywhere.
-  const bool is_first = friends_.empty() && matches_itself_;
-  for (const Term& term : affinity_) {
-    const std::string* value = Label(row, term.key);
-    if (value == nullptr || (!is_first && !friends_.contains({term.key, *value}))) {
-      return &kFriendless;
-    }
+  const bool is_first = IsFirstOfGroup();
+  for (const Rule& rule : affinity_) {
+    if (!rule.counts->Includes(row) || (!is_first && count(rule) == 0)) return &kFriendless;
   }
-  const auto meets = [&](const Domains& domains) {
-    return std::any_of(domains.begin(), domains.end(), [&](const auto& entry) {
-      const auto& [key, value] = entry.first;
-      const std::string* own = Label(row, key);
-      return own != nullptr && *own == value;
-    });
-  };
-  if (meets(foes_)) return &kFoes;
-  if (meets(repelled_)) return &kRepelled;
-  return nullptr;
+  for (const Rule& rule : anti_affinity_) {
+    if (count(rule) > 0) return &kFoes;
+  }
+  int repelling = assumed_repelling_;
+  for (const auto& counts : repelling_) repelling += counts->At(row);
+  return repelling > 0 ? &kRepelled : nullptr;
 }
 
 }  // namespace skiff::scheduler

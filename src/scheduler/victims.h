@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <vector>
 
 #include "scheduler/pod_info.h"
@@ -15,12 +16,7 @@ struct Victims {
   int violations = 0;                // So many go though a disruption budget forbids it.
 };
 
-// Of higher priority, or running for longer. Names decide between equals.
-bool IsMoreImportant(const PodInfo* a, const PodInfo* b);
-
-// Whether removing `a` is the lesser evil. What decides, in this order: violated budgets; the
-// highest priority; the sum of priorities; the number of pods; how short the most important ones
-// have been running.
-bool IsLesserEvil(const Victims& a, const Victims& b);
+// Returns the pod's status.startTime in Unix seconds, or the largest value if it has not started.
+int64_t StartSeconds(const PodInfo& pod);
 
 }  // namespace skiff::scheduler

@@ -4,66 +4,77 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "api/storage.h"
 #include "scheduler/scheduler.h"
 #include "scheduler/volume_binding.h"
 
 namespace skiff::scheduler {
 
-bool Scheduler::IsClaimInUse(const Pod& pod, const std::string& claim) const {
-  const std::string& name_space = pod.object->meta().namespace_();
-  for (auto it = pods_.lower_bound(name_space + "/");
-       it != pods_.end() && it->second.object->meta().namespace_() == name_space; ++it) {
-    const Pod& other = it->second;
-    if (!other.has_claims || &other == &pod || other.node.empty()) continue;
-    // Of two pods that hold a nomination, the older one goes first.
-    if (other.nominated && other.order > pod.order) continue;
-    const auto& volumes = other.info.pod->spec().volumes();
-    if (std::any_of(volumes.begin(), volumes.end(), [&](const corev1::Volume& volume) {
-          return api::ClaimNameOf(*other.info.pod, volume) == claim;
-        })) {
-      return true;
+void Scheduler::IndexClaims(const Pod& pod, bool add) {
+  for (const corev1::Volume& volume : pod.info.pod->spec().volumes()) {
+    const std::string claim = api::ClaimNameOf(*pod.info.pod, volume);
+    if (claim.empty()) continue;
+    const std::string key = absl::StrCat(pod.object->meta().namespace_(), "/", claim);
+    std::set<const Pod*>& users = claim_users_[key];
+    if (add) {
+      users.insert(&pod);
+    } else {
+      users.erase(&pod);
     }
+    if (users.empty()) claim_users_.erase(key);
   }
-  return false;
 }
 
-std::optional<Placement> Scheduler::PlaceWithVolumes(Pod& pod) {
+bool Scheduler::IsClaimInUse(const Pod& pod, const std::string& claim) const {
+  const auto users = claim_users_.find(absl::StrCat(pod.object->meta().namespace_(), "/", claim));
+  if (users == claim_users_.end()) return false;
+  return std::any_of(users->second.begin(), users->second.end(), [&pod](const Pod* other) {
+    // Of two pods that hold a nomination, the older one goes first.
+    return other != &pod && !other->node.empty() && !(other->nominated && other->order > pod.order);
+  });
+}
+
+PodVolumes Scheduler::ExamineVolumes(const Pod& pod) {
   if (volumes_ == nullptr) {
-    volumes_ = std::make_unique<VolumeBinding>(client_, loop_, [this] { RetryPodsWithClaims(); });
+    volumes_ = std::make_unique<VolumeBinding>(client_, loop_, [this] { Notify(kVolumesChanged); });
   }
-  const std::string& key = pod.info.key;
   const auto has_node = [this](const std::string& node) { return table_.Find(node).has_value(); };
   const auto is_in_use = [&](const std::string& claim) { return IsClaimInUse(pod, claim); };
-  const PodVolumes volumes = volumes_->Examine(*pod.info.pod, {has_node, is_in_use});
+  return volumes_->Examine(*pod.info.pod, {has_node, is_in_use});
+}
+
+std::optional<Placement> Scheduler::PlaceWithVolumes(Pod& pod, bool* restricted) {
+  const PodVolumes volumes = ExamineVolumes(pod);
   if (volumes.incomplete()) {
-    unschedulable_.insert(key);
+    ParkAlone(pod, kVolumesChanged);
     return std::nullopt;
   }
   if (!volumes.failure().empty()) {
     Nominate(pod, "");
-    unschedulable_.insert(key);
+    ParkAlone(pod, kVolumesChanged);
     unschedulable_attempts_.Increment();
     ReportFailure(
         pod, "Unschedulable",
         absl::StrCat("0/", table_.size(), " nodes are available: ", volumes.failure(), "."));
     return std::nullopt;
   }
-  Placement placement = Place(pod, &volumes);
+  Placement placement = Place(pod, &volumes, restricted);
   if (!placement.row || volumes.bound()) return placement;
   const api::NodeIdentity node{table_.Name(*placement.row), table_.labels(*placement.row)};
   Nominate(pod, node.name);
-  unschedulable_.insert(key);
+  ParkAlone(pod, kVolumesChanged);
   std::vector<api::MessagePtr> changes = volumes.Reserve(node);
   if (!changes.empty()) {
-    volumes_->Commit(std::move(changes), [this, key](const absl::Status& status) {
-      const auto it = pods_.find(key);
-      if (status.ok() || it == pods_.end() || !unschedulable_.contains(key)) return;
+    volumes_->Commit(std::move(changes), [this, key = pod.info.key,
+                                          order = pod.order](const absl::Status& status) {
+      Pod* same = Find(key, order);
+      if (status.ok() || same == nullptr || !same->parked) return;
       if (!absl::IsAborted(status) && !absl::IsNotFound(status)) {
-        ReportFailure(it->second, "SchedulerError",
+        ReportFailure(*same, "SchedulerError",
                       absl::StrCat("cannot bind the pod's volumes: ", status.message()));
       }
-      unschedulable_.erase(key);
-      Retry(key, it->second.failed_bindings++);
+      queue_.Remove(same);
+      Retry(*same, same->failed_bindings++);
     });
   } else if (volumes.NeedsExternalProvisioner() ||
              loop_->clock().Now() - pod.told_at >= kReminder / 2) {
@@ -72,18 +83,6 @@ std::optional<Placement> Scheduler::PlaceWithVolumes(Pod& pod) {
   }
   Remind();
   return std::nullopt;
-}
-
-void Scheduler::RetryPodsWithClaims() {
-  for (auto it = unschedulable_.begin(); it != unschedulable_.end();) {
-    if (!pods_.at(*it).has_claims) {
-      ++it;
-      continue;
-    }
-    restricted_.erase(*it);
-    Enqueue(*it);
-    it = unschedulable_.erase(it);
-  }
 }
 
 }  // namespace skiff::scheduler

@@ -2,6 +2,7 @@
 #include "scheduler/topology.h"
 
 #include <catch2/catch.hpp>
+#include <list>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -20,6 +21,9 @@ struct Cluster {
   std::map<std::string, corev1::Pod> pods;
   std::map<std::string, std::string> where;
   Namespaces namespaces;
+  // Copies of `pods` as the table knows them.
+  std::list<corev1::Pod> accounted;
+  std::list<std::pair<NodeRow, PodInfo>> infos;
 
   Cluster() {
     for (const char* name : {"a1", "a2", "b1", "bare"}) {
@@ -40,35 +44,44 @@ struct Cluster {
     where[name] = node;
     pods[name] = std::move(pod);
   }
-  Topology Judge(const corev1::Pod& pod) const {
-    std::vector<PlacedPod> placed;
-    for (const auto& [name, other] : pods) placed.push_back({&other, *table.Find(where.at(name))});
-    return Topology(pod, table, placed, namespaces);
+  Topology Judge(const corev1::Pod& pod) {
+    for (const auto& [row, info] : infos) table.RemovePod(row, info);
+    infos.clear();
+    for (const auto& [name, labels] : namespaces) table.pod_index().SetNamespace(name, labels);
+    for (const auto& [name, other] : pods) {
+      infos.emplace_back(*table.Find(where.at(name)), MakePodInfo(accounted.emplace_back(other)));
+      table.AddPod(infos.back().first, infos.back().second);
+    }
+    return Topology(pod, &table);
   }
   // "a1,a2": where the pod may go.
-  std::string MayGo(const corev1::Pod& pod) const {
+  std::string MayGo(const corev1::Pod& pod) {
     Topology topology = Judge(pod);
+    Feasible feasible{table.live()};
+    topology.Filter(&feasible);
     std::vector<std::string> out;
     for (const NodeRow row : table.rows()) {
+      CHECK(feasible.rows.Contains(row) == (topology.Reject(row) == nullptr));
       if (topology.Reject(row) == nullptr) out.push_back(table.Name(row));
     }
     return absl::StrJoin(out, ",");
   }
-  std::string WhyNot(const corev1::Pod& pod, const std::string& node) const {
+  std::string WhyNot(const corev1::Pod& pod, const std::string& node) {
     const auto* reason = Judge(pod).Reject(*table.Find(node));
     return reason == nullptr ? "" : reason->text;
   }
   // "a1,a2": where it would rather go than anywhere else.
-  std::string Prefers(const corev1::Pod& pod) const {
-    Candidates candidates;
-    for (const NodeRow row : table.rows()) candidates.push_back({row});
+  std::string Prefers(const corev1::Pod& pod) {
+    Candidates candidates(table.live());
     Judge(pod).Score(&candidates);
-    int64_t best = candidates[0].score;
-    for (const Candidate& each : candidates) best = std::max(best, each.score);
-    std::vector<std::string> out;
-    for (const Candidate& each : candidates) {
-      if (each.score == best) out.push_back(table.Name(each.row));
+    double best = candidates.groups()[0].score;
+    for (const auto& group : candidates.groups()) best = std::max(best, group.score);
+    RowSet rows;
+    for (const auto& group : candidates.groups()) {
+      if (group.score == best) rows.Add(group.rows);
     }
+    std::vector<std::string> out;
+    rows.ForEach([&](NodeRow row) { out.push_back(table.Name(row)); });
     return absl::StrJoin(out, ",");
   }
 };

@@ -26,10 +26,14 @@ corev1::Pod MakePod(const std::string& name, int priority, int cpu) {
   return pod;
 }
 
+struct PlacedPod {
+  const corev1::Pod* pod;
+  NodeRow row;
+};
+
 struct Cluster {
   NodeTable table;
   Budgets budgets;
-  Namespaces namespaces;
   std::list<corev1::Pod> pods;
   std::list<PodInfo> infos;
   std::vector<PlacedPod> placed;
@@ -65,7 +69,7 @@ struct Cluster {
     budgets.Set(budget);
   }
   Placement Seek(const corev1::Pod& pod) {
-    Topology topology(pod, table, placed, namespaces);
+    Topology topology(pod, &table);
     const PodInfo info = MakePodInfo(pod);
     Placement placement = table.Place(info, rng, &topology);
     if (!placement.row) table.FindVictims(info, budgets, rng, &topology, &placement);
