@@ -42,6 +42,7 @@ struct NodeLayout {
 
   uint32_t router() const { return RouterAddress(pods); }
   uint32_t host_address() const { return HostAddress(pods); }
+  uint32_t api_service_address() const { return services.base + 1; }
   // The Node's InternalIP.
   uint32_t node_address() const { return primary && underlay != 0 ? underlay : host_address(); }
 };

@@ -9,6 +9,7 @@
 #include "base/run_on_loop.h"
 #include "base/status.h"
 #include "network/kernel/netlink_monitor.h"
+#include "network/policy/policy_enforcer.h"
 #include "network/proxy/service_proxy.h"
 #include "network/vxlan/overlay.h"
 
@@ -36,8 +37,8 @@ bool RemovesSomething(const NetlinkReply& notification) {
 
 class NodeNetwork::Reconciler {
  public:
-  Reconciler(NodeNamespace* node, NetlinkSocket host, NetlinkSocket inside, client::Client* client,
-             UvExecutor* loop, const Logger& logger)
+  Reconciler(NodeNamespace* node, const PodLinks* pods, NetlinkSocket host, NetlinkSocket inside,
+             client::Client* client, UvExecutor* loop, const Logger& logger)
       : node_(node),
         loop_(loop),
         logger_(logger),
@@ -48,6 +49,7 @@ class NodeNetwork::Reconciler {
         proxy_(node, &tables_, client, loop, &events_, logger, [this] { OnProgrammed(); }),
         overlay_(node, &host_, client, loop, &events_, logger,
                  [this](const std::set<Subnet>& pods) { return proxy_.AdmitDirectPeers(pods); }),
+        policy_(node, pods, &inside_, client, loop, logger),
         patience_timer_(loop->PostAfter(kFirstSyncPatience, [this] { EndWaiting(); })) {}
   ~Reconciler() {
     loop_->Cancel(repair_timer_);
@@ -60,9 +62,11 @@ class NodeNetwork::Reconciler {
                                   return ChangesNftTable(change, node_->name()) ||
                                          ChangesNftTable(change, node_->overlay_table());
                                 }));
-    SKIFF_RETURN_IF_ERROR(
-        Watch(node_->inside(), NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, inside_.port(),
-              [](const NetlinkReply& change) { return ChangesNftTable(change, kNodeTable); }));
+    SKIFF_RETURN_IF_ERROR(Watch(node_->inside(), NETLINK_NETFILTER, {NFNLGRP_NFTABLES},
+                                inside_.port(), [](const NetlinkReply& change) {
+                                  return ChangesNftTable(change, kNodeTable) ||
+                                         ChangesNftTable(change, kPolicyTable);
+                                }));
     SKIFF_RETURN_IF_ERROR(
         Watch(node_->host(), NETLINK_ROUTE,
               {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE},
@@ -78,6 +82,7 @@ class NodeNetwork::Reconciler {
   }
 
   ServiceProxy& proxy() { return proxy_; }
+  PolicyEnforcer& policy() { return policy_; }
   Notification& first_sync() { return first_sync_; }
 
  private:
@@ -128,6 +133,7 @@ class NodeNetwork::Reconciler {
   void Repair() {
     if (std::exchange(rules_changed_, false)) {
       logger_.Info("another program has changed the nftables rules; restoring them");
+      policy_.Rebuild();
       proxy_.Rebuild();
     }
     if (const absl::Status status = node_->Reconcile(); !status.ok()) {
@@ -160,6 +166,7 @@ class NodeNetwork::Reconciler {
   ProxyTables tables_;
   ServiceProxy proxy_;
   Overlay overlay_;
+  PolicyEnforcer policy_;
   std::vector<std::unique_ptr<NetlinkMonitor>> monitors_;
   Notification first_sync_;
   Executor::TimerId patience_timer_;
@@ -183,8 +190,9 @@ absl::StatusOr<std::unique_ptr<NodeNetwork>> NodeNetwork::Open(NodeLayout layout
     SKIFF_ASSIGN_OR_RETURN(out->pods_, PodLinks::Open(node));
     SKIFF_ASSIGN_OR_RETURN(NetlinkSocket host, node->host().OpenNetlink(NETLINK_NETFILTER));
     SKIFF_ASSIGN_OR_RETURN(NetlinkSocket inside, node->inside().OpenNetlink(NETLINK_NETFILTER));
-    out->reconciler_ = std::make_unique<Reconciler>(node, std::move(host), std::move(inside),
-                                                    client, loop, logger);
+    out->reconciler_ = std::make_unique<Reconciler>(node, out->pods_.get(), std::move(host),
+                                                    std::move(inside), client, loop, logger);
+    out->pods_->SetGate(std::bind_front(&NodeNetwork::AwaitPolicies, out.get()));
     return out->reconciler_->WatchKernel();
   };
   absl::Status status = absl::UnavailableError("the network's event loop has stopped");
@@ -196,6 +204,20 @@ absl::StatusOr<std::unique_ptr<NodeNetwork>> NodeNetwork::Open(NodeLayout layout
 }
 
 void NodeNetwork::AwaitServices() { reconciler_->first_sync().WaitForNotification(); }
+
+absl::Status NodeNetwork::AwaitPolicies(const std::string& pod_uid, uint32_t address) {
+  absl::Status result = absl::UnavailableError("the node's network has stopped");
+  Notification done;
+  // The wait ends when the callback is destroyed, whether it has run or not.
+  std::shared_ptr<void> signal(nullptr, [&done](void*) { done.Notify(); });
+  loop_->Post([&, signal = std::move(signal)] {
+    if (reconciler_ == nullptr) return;
+    reconciler_->policy().Admit(
+        pod_uid, address, [&result, signal](absl::Status status) { result = std::move(status); });
+  });
+  done.WaitForNotification();
+  return result;
+}
 
 absl::Status NodeNetwork::Stop(bool remove) {
   if (reconciler_ != nullptr) RunOnLoop(loop_, [this] { reconciler_.reset(); });

@@ -1,5 +1,5 @@
-// One node's data plane: its namespace, pod links, Service proxy and overlay. It repairs what
-// somebody else deletes. What it has programmed stays in force after it stops.
+// One node's data plane: its namespace, pod links, Service proxy, policies and overlay. It repairs
+// what somebody else deletes. What it has programmed stays in force after it stops.
 //
 // Threads: any but the loop's. Calls block.
 #pragma once
@@ -40,6 +40,7 @@ class NodeNetwork {
  private:
   class Reconciler;
   explicit NodeNetwork(UvExecutor* loop);
+  absl::Status AwaitPolicies(const std::string& pod_uid, uint32_t address);
 
   UvExecutor* const loop_;
   std::unique_ptr<NodeNamespace> node_;

@@ -79,9 +79,25 @@ absl::Status PodLinks::EnsurePair(uint32_t number, const NetworkNamespace& pod,
   return routing_.AddVeth(outer, inner, pod, node_->mtu());
 }
 
+absl::Status PodLinks::PassGate(const std::string& pod_uid, Rtnetlink* pod_routing) {
+  if (!gate_) return absl::OkStatus();
+  uint32_t number = 0;
+  {
+    MutexLock lock(&mutex_);
+    const bool leased = leases_.contains(pod_uid);
+    SKIFF_ASSIGN_OR_RETURN(number, Lease(pod_uid));
+    if (leased && routing_.GetLink(PodLinkName(number)).ok() &&
+        pod_routing->GetLink(kPodInterface).ok()) {
+      return absl::OkStatus();
+    }
+  }
+  return gate_(pod_uid, node_->layout().pods.base + number);
+}
+
 absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t head_pid) {
   SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace pod, NetworkNamespace::OfProcess(head_pid));
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink pod_routing, Rtnetlink::Open(pod));
+  SKIFF_RETURN_IF_ERROR(PassGate(pod_uid, &pod_routing));
   const NodeLayout& layout = node_->layout();
   MutexLock lock(&mutex_);
   SKIFF_ASSIGN_OR_RETURN(const uint32_t number, Lease(pod_uid));
@@ -146,6 +162,13 @@ absl::Status PodLinks::Retain(const std::set<std::string>& pod_uids) {
 bool PodLinks::HasLease(const std::string& pod_uid) const {
   MutexLock lock(&mutex_);
   return leases_.contains(pod_uid);
+}
+
+std::map<std::string, uint32_t> PodLinks::Addresses() const {
+  MutexLock lock(&mutex_);
+  std::map<std::string, uint32_t> addresses = leases_;
+  for (auto& [uid, number] : addresses) number += node_->layout().pods.base;
+  return addresses;
 }
 
 absl::Status PodLinks::Remove() {

@@ -5,6 +5,7 @@
 // Threads: any. Calls block on the kernel briefly.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -21,6 +22,11 @@ class PodLinks final : public PodNetwork {
   // `node` outlives the result.
   static absl::StatusOr<std::unique_ptr<PodLinks>> Open(const NodeNamespace* node);
 
+  // Attach calls `gate` with a pod's address before it creates the pod's link, and fails if that
+  // does. The gate may block. Call before any Attach.
+  using Gate = std::function<absl::Status(const std::string& pod_uid, uint32_t address)>;
+  void SetGate(Gate gate) { gate_ = std::move(gate); }
+
   // Also recreates a link that was deleted.
   absl::StatusOr<PodAddress> Attach(const std::string& pod_uid, int64_t head_pid) override;
   absl::Status Detach(const std::string& pod_uid) override;
@@ -28,11 +34,14 @@ class PodLinks final : public PodNetwork {
   absl::Status Retain(const std::set<std::string>& pod_uids) override;
 
   bool HasLease(const std::string& pod_uid) const;
+  // The leased addresses, by pod UID.
+  std::map<std::string, uint32_t> Addresses() const;
   // Deletes every pod link and lease.
   absl::Status Remove();
 
  private:
   PodLinks(const NodeNamespace* node, Rtnetlink routing);
+  absl::Status PassGate(const std::string& pod_uid, Rtnetlink* pod_routing);
   absl::StatusOr<uint32_t> Lease(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Release(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status EnsurePair(uint32_t number, const NetworkNamespace& pod, Rtnetlink* pod_routing)
@@ -40,6 +49,7 @@ class PodLinks final : public PodNetwork {
 
   const NodeNamespace* const node_;
   const std::string lease_dir_;
+  Gate gate_;
   mutable Mutex mutex_;
   Rtnetlink routing_ ABSL_GUARDED_BY(mutex_);
   // Each pod's number in the subnet, by its UID.

@@ -4,6 +4,7 @@
     python3 conformance.py DIR 'StatefulSet.*Conformance'   specs whose whole name matches
     python3 conformance.py --two-hosts DIR [SPECS]          the second node is a worker elsewhere
     python3 conformance.py --no-build DIR [SPECS]           with what DIR holds already
+    python3 conformance.py --netpol DIR                     the NetworkPolicy specs for TCP and UDP
 
 The Go build needs the module proxy. The specs then run in a network namespace with no route out.
 The last line says how many passed. The exit status is 1 if a spec fails that left_out.txt does not
@@ -36,6 +37,7 @@ go list -m -f '{{.Dir}}' k8s.io/kubernetes > source
 """
 AT_ONCE = 8  # Most of a test is waiting.
 SERIAL = r"\[Serial\]"
+NETPOL = r"Netpol (API|NetworkPolicy|\[LinuxOnly\])"  # Those for SCTP have a tag before these.
 SERVER_IP = "192.0.2.1"
 SERVER_HOST = f"ip link add lan up type bridge; ip address add {SERVER_IP}/24 dev lan"
 # $0 is a process on the server's host.
@@ -173,13 +175,15 @@ def main():
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("--no-build", action="store_true")
     parser.add_argument("--two-hosts", action="store_true")
+    parser.add_argument("--netpol", action="store_true")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("directory", type=pathlib.Path)
     parser.add_argument("focus", nargs="?")
     arguments = parser.parse_args()
     kept = arguments.directory.resolve()
     if arguments.isolated:
-        sys.exit(not run_all(kept, arguments.focus, arguments.two_hosts))
+        focus = NETPOL if arguments.netpol else arguments.focus
+        sys.exit(not run_all(kept, focus, arguments.two_hosts))
     if os.geteuid() != 0:
         skip_run("real containers need root")
     if not arguments.no_build:

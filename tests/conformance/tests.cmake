@@ -4,3 +4,5 @@ set(conformance ${CMAKE_COMMAND} -E env SKIFF_BINARY=$<TARGET_FILE:skiff>
 add_custom_target(conformance DEPENDS skiff USES_TERMINAL COMMAND ${conformance})
 add_custom_target(conformance_two_hosts DEPENDS skiff USES_TERMINAL
   COMMAND ${conformance} --two-hosts)
+add_custom_target(conformance_netpol DEPENDS skiff USES_TERMINAL
+  COMMAND ${conformance} --two-hosts --netpol)

@@ -25,4 +25,7 @@ struct UdpFlow {
 // next packet meets the NAT rules again. `socket` is of the family NETLINK_NETFILTER.
 absl::Status DeleteUdpFlows(NetlinkSocket* socket, absl::FunctionRef<bool(const UdpFlow&)> stale);
 
+// Deletes the IPv4 entries of every protocol that have `address` at one end.
+absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, uint32_t address);
+
 }  // namespace skiff::network

@@ -60,16 +60,22 @@ NftRule& NftRule::LoadField(NftField field, uint32_t target) {
       return LoadConntrack(NFT_CT_PROTO_DST, /*original=*/true, target);
     case NftField::kConnectionMark:
       return LoadConntrack(NFT_CT_MARK, /*original=*/false, target);
+    case NftField::kPacketMark:
+      return LoadMeta(NFT_META_MARK, target);
   }
   return *this;
 }
 
-NftRule& NftRule::Mask(uint32_t mask) {
+NftRule& NftRule::Mask(uint32_t mask) { return MaskRegister(kFirstRegister, BytesOf(mask)); }
+
+NftRule& NftRule::MaskRegister(uint32_t target, absl::string_view mask) {
   return Expression("bitwise", [&] {
-    message_.PutBe32(NFTA_BITWISE_SREG, kFirstRegister).PutBe32(NFTA_BITWISE_DREG, kFirstRegister);
-    message_.PutBe32(NFTA_BITWISE_LEN, sizeof mask);
-    message_.Nest(NFTA_BITWISE_MASK, [&] { message_.PutU32(NFTA_DATA_VALUE, mask); });
-    message_.Nest(NFTA_BITWISE_XOR, [&] { message_.PutU32(NFTA_DATA_VALUE, 0); });
+    message_.PutBe32(NFTA_BITWISE_SREG, target).PutBe32(NFTA_BITWISE_DREG, target);
+    message_.PutBe32(NFTA_BITWISE_LEN, mask.size());
+    message_.Nest(NFTA_BITWISE_MASK, [&] { message_.Put(NFTA_DATA_VALUE, mask); });
+    message_.Nest(NFTA_BITWISE_XOR, [&] {
+      message_.Put(NFTA_DATA_VALUE, BytesOf(kZeroWord).substr(0, mask.size()));
+    });
   });
 }
 
@@ -145,6 +151,16 @@ NftRule& NftRule::NewConnection() {
   return Compare(BytesOf(kZeroWord), NftMatch::kIsNot);
 }
 
+NftRule& NftRule::EstablishedConnection() {
+  LoadConntrack(NFT_CT_STATE, /*original=*/false, kFirstRegister)
+      .Mask(NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_RELATED));
+  return Compare(BytesOf(kZeroWord), NftMatch::kIsNot);
+}
+
+NftRule& NftRule::PacketMark(uint32_t mark) {
+  return LoadField(NftField::kPacketMark, kFirstRegister).Compare(BytesOf(mark), NftMatch::kIs);
+}
+
 NftRule& NftRule::Load(std::initializer_list<NftField> fields) {
   next_register_ = kFirstRegister;
   for (const NftField field : fields) LoadField(field, next_register_++);
@@ -160,6 +176,14 @@ NftRule& NftRule::AppendRandom(uint32_t modulus) {
     message_.PutBe32(NFTA_NG_DREG, next_register_++).PutBe32(NFTA_NG_MODULUS, modulus);
     message_.PutBe32(NFTA_NG_TYPE, NFT_NG_RANDOM);
   });
+}
+
+NftRule& NftRule::AppendMasked(NftField field, uint32_t mask) {
+  const uint32_t target = next_register_++;
+  LoadField(field, target);
+  if (mask == ~0U) return *this;
+  const uint32_t big = htonl(mask);
+  return MaskRegister(target, BytesOf(big).substr(field == NftField::kDestinationPort ? 2 : 0));
 }
 
 NftRule& NftRule::InSet(const std::string& set, NftMatch match) {
@@ -182,6 +206,24 @@ NftRule& NftRule::ConnectionMarkFrom(const std::string& map) {
   return Lookup(map, kFirstRegister).Expression("ct", [&] {
     message_.PutBe32(NFTA_CT_KEY, NFT_CT_MARK).PutBe32(NFTA_CT_SREG, kFirstRegister);
   });
+}
+
+NftRule& NftRule::StorePacketMark() {
+  return Expression("meta", [&] {
+    message_.PutBe32(NFTA_META_KEY, NFT_META_MARK).PutBe32(NFTA_META_SREG, kFirstRegister);
+  });
+}
+
+NftRule& NftRule::PacketMarkFrom(const std::string& map) {
+  return Lookup(map, kFirstRegister).StorePacketMark();
+}
+
+NftRule& NftRule::ClearPacketMark() {
+  Expression("immediate", [&] {
+    message_.PutBe32(NFTA_IMMEDIATE_DREG, kFirstRegister);
+    message_.Nest(NFTA_IMMEDIATE_DATA, [&] { message_.PutU32(NFTA_DATA_VALUE, 0); });
+  });
+  return StorePacketMark();
 }
 
 NftRule& NftRule::DnatFrom(const std::string& map) {
@@ -246,6 +288,8 @@ NftRule& NftRule::Verdict(int code, const std::string& chain) {
 NftRule& NftRule::Accept() { return Verdict(NF_ACCEPT, ""); }
 NftRule& NftRule::Drop() { return Verdict(NF_DROP, ""); }
 NftRule& NftRule::Goto(const std::string& chain) { return Verdict(NFT_GOTO, chain); }
+NftRule& NftRule::Jump(const std::string& chain) { return Verdict(NFT_JUMP, chain); }
+NftRule& NftRule::Return() { return Verdict(NFT_RETURN, ""); }
 
 void PutNftVerdict(NetlinkMessage* message, int code, const std::string& chain) {
   message->Nest(NFTA_DATA_VERDICT, [&] {

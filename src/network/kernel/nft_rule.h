@@ -23,6 +23,7 @@ enum class NftField {
   kOriginalAddress,     // ct original ip daddr
   kOriginalPort,        // ct original proto-dst
   kConnectionMark,      // ct mark
+  kPacketMark,          // meta mark
 };
 
 enum class NftMatch { kIs, kIsNot };
@@ -44,14 +45,18 @@ class NftRule {
   NftRule& DestinationIsLocal();                        // fib daddr type local
   NftRule& WasDnatted(NftMatch match = NftMatch::kIs);  // ct status dnat
   NftRule& NewConnection();                             // ct state new
+  NftRule& EstablishedConnection();                     // ct state established,related
+  NftRule& PacketMark(uint32_t mark);                   // meta mark MARK
 
   // Starts a key: the concatenation of these fields. The next lookup uses it.
   NftRule& Load(std::initializer_list<NftField> fields);
   NftRule& LoadMasked(NftField address, uint32_t mask);  // Starts a key: ip daddr & MASK
   NftRule& AppendRandom(uint32_t modulus);               // . numgen random mod MODULUS
+  NftRule& AppendMasked(NftField field, uint32_t mask);  // . ADDRESS-OR-PORT & MASK
   NftRule& InSet(const std::string& set, NftMatch match = NftMatch::kIs);
   NftRule& VerdictFrom(const std::string& map);         // KEY vmap @MAP
   NftRule& ConnectionMarkFrom(const std::string& map);  // ct mark set KEY map @MAP
+  NftRule& PacketMarkFrom(const std::string& map);      // meta mark set KEY map @MAP
   NftRule& DnatFrom(const std::string& map);            // dnat ip to KEY map @MAP
   // update @MAP { KEY timeout SECONDS : ip daddr . th dport }
   NftRule& RememberDestination(const std::string& map, uint32_t timeout_seconds);
@@ -60,11 +65,14 @@ class NftRule {
   NftRule& Snat(uint32_t address);
   NftRule& Masquerade();
   NftRule& NoTrack();
+  NftRule& ClearPacketMark();
   NftRule& RejectWithTcpReset();
   NftRule& RejectWithPortUnreachable();
   NftRule& Accept();
   NftRule& Drop();
   NftRule& Goto(const std::string& chain);
+  NftRule& Jump(const std::string& chain);
+  NftRule& Return();
 
   // The encoded list of expressions.
   absl::string_view expressions() const { return message_.payload(); }
@@ -76,6 +84,8 @@ class NftRule {
   NftRule& LoadMeta(uint32_t key, uint32_t target);
   NftRule& LoadConntrack(uint32_t key, bool original, uint32_t target);
   NftRule& Mask(uint32_t mask);
+  NftRule& MaskRegister(uint32_t target, absl::string_view mask);
+  NftRule& StorePacketMark();
   NftRule& Compare(absl::string_view value, NftMatch match);
   NftRule& Interface(uint32_t key, const std::string& name, NftMatch match);
   NftRule& Lookup(const std::string& map, uint32_t target);

@@ -6,15 +6,11 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "api/validation/addresses.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 
 namespace skiff::network {
 namespace {
-
-uint8_t ProtocolNumber(const std::string& name) {
-  if (name == "UDP") return IPPROTO_UDP;
-  return name == "SCTP" ? IPPROTO_SCTP : IPPROTO_TCP;
-}
 
 // Ready endpoints, or if there are none, those that still serve while they terminate (KEP-1669).
 class UsableEndpoints {
@@ -84,6 +80,18 @@ void AddNodeRoutes(Frontend frontend, const Balancing& internal, const Balancing
 }
 
 }  // namespace
+
+uint8_t ProtocolNumber(const std::string& name) {
+  if (name == "UDP") return IPPROTO_UDP;
+  return name == "SCTP" ? IPPROTO_SCTP : IPPROTO_TCP;
+}
+
+std::optional<Subnet> ParseApiCidr(absl::string_view text) {
+  const std::optional<api::IpNetwork> network = api::IpNetwork::ParseLoosely(text);
+  if (!network) return std::nullopt;
+  const absl::StatusOr<Subnet> subnet = Subnet::Parse(network->ToString());
+  return subnet.ok() ? std::optional(*subnet) : std::nullopt;
+}
 
 std::string Frontend::ToString() const {
   const char* name = protocol == IPPROTO_UDP ? "UDP" : protocol == IPPROTO_TCP ? "TCP" : "SCTP";

@@ -13,6 +13,11 @@
 
 namespace skiff::network {
 
+// Returns the IPPROTO_ number of "TCP", "UDP" or "SCTP".
+uint8_t ProtocolNumber(const std::string& name);
+// Parses a CIDR as the API accepts it, with host bits or leading zeros. Nothing unless it is IPv4.
+std::optional<Subnet> ParseApiCidr(absl::string_view text);
+
 // What a client connects to. The address 0 means every address of the host.
 struct Frontend {
   uint32_t address = 0;

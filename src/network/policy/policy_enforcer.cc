@@ -1,0 +1,295 @@
+#include "network/policy/policy_enforcer.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+
+#include "absl/strings/str_cat.h"
+#include "api/node_network.h"
+#include "base/status.h"
+#include "k8s.io/api/networking/v1/generated.pb.h"
+#include "network/kernel/conntrack.h"
+
+namespace skiff::network {
+namespace {
+
+constexpr absl::Duration kPolicyRetry = absl::Seconds(1);
+constexpr absl::Duration kAdmissionPatience = absl::Seconds(3);
+
+bool SameLabels(const api::Object& a, const api::Object& b) {
+  const auto& others = b.meta().labels();
+  return a.meta().labels().size() == others.size() &&
+         std::all_of(others.begin(), others.end(), [&](const auto& label) {
+           const auto found = a.meta().labels().find(label.first);
+           return found != a.meta().labels().end() && found->second == label.second;
+         });
+}
+
+bool SamePeer(const api::Object& a, const api::Object& b) {
+  const corev1::PodStatus& before = a.As<corev1::Pod>().status();
+  const corev1::PodStatus& now = b.As<corev1::Pod>().status();
+  return a.meta().uid() == b.meta().uid() && before.pod_ip() == now.pod_ip() &&
+         before.phase() == now.phase() && SameLabels(a, b);
+}
+
+bool SamePodSubnet(const api::Object& a, const api::Object& b) {
+  return a.As<corev1::Node>().spec().pod_cidr() == b.As<corev1::Node>().spec().pod_cidr();
+}
+
+}  // namespace
+
+struct PolicyEnforcer::PeerInformers {
+  PeerInformers(client::Client* client, Executor* loop, const std::function<void()>& changed)
+      : pods(client, loop, api::ResourceOf<corev1::Pod>()),
+        namespaces(client, loop, api::ResourceOf<corev1::Namespace>()),
+        nodes(client, loop, api::ResourceOf<corev1::Node>(),
+              {.label_selector = api::kPodNetworkLabel}) {
+    const auto follow = [&](client::Informer& informer, auto* same) {
+      informer.AddHandler([changed, same](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+        if (before == nullptr || now == nullptr || !same(*before, *now)) changed();
+      });
+      informer.Start();
+    };
+    follow(pods, SamePeer);
+    follow(namespaces, SameLabels);
+    follow(nodes, SamePodSubnet);
+  }
+
+  bool synced() const { return pods.synced() && namespaces.synced() && nodes.synced(); }
+
+  client::Informer pods;
+  client::Informer namespaces;
+  client::Informer nodes;
+};
+
+PolicyEnforcer::PolicyEnforcer(const NodeNamespace* node, const PodLinks* links,
+                               NetlinkSocket* netfilter, client::Client* client, Executor* loop,
+                               Logger logger)
+    : node_(node),
+      links_(links),
+      netfilter_(netfilter),
+      client_(client),
+      loop_(loop),
+      logger_(std::move(logger)),
+      marker_path_(node->layout().state_dir + "/network-policy"),
+      table_(&node->layout(), netfilter),
+      policies_(client, loop, api::ResourceOf<networkingv1::NetworkPolicy>()),
+      add_ons_(client, loop, [this](const api::AddOns&) { ScheduleSync(); }),
+      enforcing_(access(marker_path_.c_str(), F_OK) == 0),
+      table_lost_(enforcing_ && node->created()) {
+  for (const auto& [uid, address] : links->Addresses()) admitted_.insert(uid);
+  policies_.AddHandler([this](const auto& before, const auto& now) { OnPolicy(before, now); });
+  policies_.Start();
+}
+
+PolicyEnforcer::~PolicyEnforcer() {
+  *alive_ = false;
+  loop_->Cancel(sync_timer_);
+  loop_->Cancel(retry_timer_);
+}
+
+bool PolicyEnforcer::disabled() const {
+  return add_ons_.add_ons() && add_ons_.add_ons()->IsDisabled(api::AddOn::kNetworkPolicy);
+}
+
+bool PolicyEnforcer::HasPoliciesFor(const Admission& admission) const {
+  return admission.revision &&
+         std::max(policies_.revision(), newest_listed_) >= *admission.revision;
+}
+
+void PolicyEnforcer::OnPolicy(const api::ObjectPtr& before, const api::ObjectPtr& now) {
+  if (now != nullptr) {
+    parsed_[client::Informer::KeyOf(*now)] = ParsePolicy(*now);
+  } else if (before != nullptr) {
+    parsed_.erase(client::Informer::KeyOf(*before));
+  } else {
+    for (const auto& [key, policy] : policies_.objects()) {
+      newest_listed_ = std::max(newest_listed_, policy->revision());
+    }
+  }
+  ScheduleSync();
+}
+
+void PolicyEnforcer::Rebuild() {
+  table_.Invalidate();
+  table_lost_ = enforcing_;
+  programmed_pods_.clear();
+  ScheduleSync();
+}
+
+void PolicyEnforcer::Admit(const std::string& pod_uid, uint32_t address,
+                           std::function<void(absl::Status)> done) {
+  admitted_.insert(pod_uid);
+  const auto known = programmed_pods_.find(pod_uid);
+  if ((disabled() && !enforcing_) ||
+      (known != programmed_pods_.end() && known->second == address)) {
+    used_addresses_.insert(address);
+    ScheduleSync();
+    return done(absl::OkStatus());
+  }
+  admissions_[pod_uid] = {address, std::move(done), loop_->clock().Monotonic() + kAdmissionPatience,
+                          std::nullopt};
+  ListPolicies();
+  ScheduleRetry();
+}
+
+// One list serves all pods that were waiting when it was requested.
+void PolicyEnforcer::ListPolicies() {
+  std::set<std::string> waiting;
+  for (const auto& [uid, admission] : admissions_) {
+    if (!admission.revision) waiting.insert(uid);
+  }
+  if (waiting.empty() || std::exchange(listing_, true)) return;
+  client_->List(policies_.resource(), {}, loop_,
+                [this, alive = alive_, waiting](const absl::StatusOr<client::ListResult>& list) {
+                  if (*alive) OnListed(waiting, list);
+                });
+}
+
+void PolicyEnforcer::OnListed(const std::set<std::string>& pod_uids,
+                              const absl::StatusOr<client::ListResult>& list) {
+  listing_ = false;
+  if (!list.ok()) return;  // Retry lists again.
+  uint64_t newest = 0;
+  for (const api::ObjectPtr& policy : list->items) newest = std::max(newest, policy->revision());
+  for (const std::string& uid : pod_uids) {
+    if (const auto found = admissions_.find(uid); found != admissions_.end()) {
+      found->second.revision = newest;
+    }
+  }
+  ListPolicies();
+  ScheduleSync();
+}
+
+void PolicyEnforcer::ScheduleSync() {
+  if (sync_timer_ != 0) return;
+  sync_timer_ = loop_->PostAfter(absl::ZeroDuration(), [this] {
+    sync_timer_ = 0;
+    const absl::Status status = Sync();
+    if (status.ok()) return;
+    logger_.Error("cannot program NetworkPolicies: %s", status.message());
+    ScheduleRetry();
+  });
+}
+
+void PolicyEnforcer::ScheduleRetry() {
+  if (retry_timer_ != 0) return;
+  retry_timer_ = loop_->PostAfter(kPolicyRetry, [this] {
+    retry_timer_ = 0;
+    Retry();
+  });
+}
+
+void PolicyEnforcer::Retry() {
+  const std::map<std::string, uint32_t> leased = links_->Addresses();
+  for (auto it = admissions_.begin(); it != admissions_.end();) {
+    Admission& admission = it->second;
+    if (admission.done && admission.deadline <= loop_->clock().Monotonic()) {
+      if (!GiveUpWaiting(&admission).ok()) admitted_.erase(it->first);
+    }
+    const bool over = !admission.done && (!enforcing_ || !leased.contains(it->first));
+    it = over ? admissions_.erase(it) : std::next(it);
+  }
+  ListPolicies();
+  ScheduleSync();
+  if (!admissions_.empty()) ScheduleRetry();
+}
+
+// A worker must be able to start its pods without a server.
+absl::Status PolicyEnforcer::GiveUpWaiting(Admission* admission) {
+  absl::Status status;
+  if (enforcing_) {
+    status = table_lost_ ? Program({}) : table_.Block(admission->address);
+    logger_.Warning("the pod at %s is blocked until its NetworkPolicies can be read",
+                    FormatIpv4(admission->address));
+  } else if (admission->revision.value_or(0) != 0 || !parsed_.empty()) {
+    status = absl::UnavailableError("the node has not programmed its NetworkPolicies yet");
+  }
+  return Complete(admission, status);
+}
+
+// Connections of the address's previous pod would pass as established.
+absl::Status PolicyEnforcer::Complete(Admission* admission, const absl::Status& status) {
+  if (!admission->done) return status;
+  absl::Status result = status;
+  const bool reused = !used_addresses_.insert(admission->address).second || !node_->created();
+  if (result.ok() && enforcing_ && reused) {
+    result = DeleteFlowsOfAddress(netfilter_, admission->address);
+  }
+  std::exchange(admission->done, nullptr)(result);
+  return result;
+}
+
+absl::Status PolicyEnforcer::Sync() {
+  std::map<std::string, uint32_t> local = links_->Addresses();
+  std::erase_if(admitted_, [&](const std::string& uid) { return !local.contains(uid); });
+  std::erase_if(local, [&](const auto& lease) {
+    const auto waiting = admissions_.find(lease.first);
+    return !admitted_.contains(lease.first) ||
+           (waiting != admissions_.end() && !HasPoliciesFor(waiting->second));
+  });
+  const bool needed = !disabled() && !parsed_.empty();
+  if (needed) {
+    SKIFF_RETURN_IF_ERROR(Enforce(std::move(local)));
+  } else if (disabled() || policies_.current()) {
+    SKIFF_RETURN_IF_ERROR(StopEnforcing());
+  }
+  if (table_lost_) SKIFF_RETURN_IF_ERROR(Program({}));
+  for (auto it = admissions_.begin(); it != admissions_.end();) {
+    const bool ready = enforcing_ ? programmed_pods_.contains(it->first)
+                                  : disabled() || (!needed && HasPoliciesFor(it->second));
+    if (ready) Complete(&it->second, absl::OkStatus()).IgnoreError();
+    it = ready ? admissions_.erase(it) : std::next(it);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PolicyEnforcer::Enforce(std::map<std::string, uint32_t> local_addresses) {
+  if (peers_ == nullptr) {
+    peers_ = std::make_unique<PeerInformers>(client_, loop_, [this] { ScheduleSync(); });
+  }
+  if (!policies_.synced() || !peers_->synced()) return absl::OkStatus();
+  PolicyInputs inputs;
+  for (const auto& [key, policy] : parsed_) inputs.policies.push_back(&policy);
+  for (const auto& [key, pod] : peers_->pods.objects()) inputs.pods.push_back(pod);
+  inputs.namespaces = peers_->namespaces.In("");
+  for (const auto& [key, node] : peers_->nodes.objects()) {
+    const auto subnet = Subnet::Parse(node->As<corev1::Node>().spec().pod_cidr());
+    if (subnet.ok()) inputs.pod_subnets.push_back(*subnet);
+  }
+  inputs.ingress_proxy =
+      !add_ons_.add_ons() || !add_ons_.add_ons()->IsDisabled(api::AddOn::kIngress);
+  inputs.local_addresses = std::move(local_addresses);
+  SKIFF_RETURN_IF_ERROR(Program(PlanPolicySets(inputs, node_->layout())));
+  for (const api::ObjectPtr& pod : inputs.pods) {
+    const auto local = inputs.local_addresses.find(pod->meta().uid());
+    if (local != inputs.local_addresses.end()) programmed_pods_.insert(*local);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PolicyEnforcer::Program(std::vector<PolicyElement> elements) {
+  programmed_pods_.clear();
+  if (!enforcing_) {
+    if (!std::ofstream(marker_path_)) {
+      return ErrnoStatus(errno, absl::StrCat("write ", marker_path_));
+    }
+    enforcing_ = table_lost_ = true;
+  }
+  SKIFF_RETURN_IF_ERROR(table_.Apply(std::move(elements)));
+  table_lost_ = false;
+  return absl::OkStatus();
+}
+
+absl::Status PolicyEnforcer::StopEnforcing() {
+  peers_.reset();
+  programmed_pods_.clear();
+  if (!enforcing_) return absl::OkStatus();
+  SKIFF_RETURN_IF_ERROR(table_.Remove());
+  unlink(marker_path_.c_str());
+  enforcing_ = table_lost_ = false;
+  return absl::OkStatus();
+}
+
+}  // namespace skiff::network
