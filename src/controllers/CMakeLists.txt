@@ -1,1 +1,1 @@
-skiff_room(controllers DEPS skiff_client DIRS autoscaling node storage)
+skiff_room(controllers DEPS skiff_client DIRS autoscaling balancer node storage)

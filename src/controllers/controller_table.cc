@@ -1,6 +1,7 @@
 // The registration table of controllers. See controller.h.
 #include <vector>
 
+#include "controllers/balancer/load_balancer.h"
 #include "controllers/controller.h"
 #include "controllers/node/node_ipam.h"
 #include "controllers/storage/storage_controllers.h"
@@ -15,6 +16,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
       {"node-ipam-controller", MakeNodeIpamController},
       {"persistentvolume-binder-controller", MakeVolumeBinder},
+      {"service-lb-controller", MakeLoadBalancerController},
   };
   return *kRows;
 }

@@ -11,6 +11,7 @@
 #include "api/codec.h"
 #include "api/conditions.h"
 #include "api/int_or_string.h"
+#include "api/json_value.h"
 #include "api/same.h"
 #include "api/time.h"
 #include "base/fnv1a.h"

@@ -1,1 +1,1 @@
-skiff_room(network DIRS kernel policy proxy vxlan DEPS skiff_client PkgConfig::libnl)
+skiff_room(network DIRS balancer kernel policy proxy vxlan DEPS skiff_client skiff_dns PkgConfig::libnl)

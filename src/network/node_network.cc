@@ -8,6 +8,7 @@
 #include "base/notification.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
+#include "network/balancer/balancer_agent.h"
 #include "network/kernel/netlink_monitor.h"
 #include "network/policy/policy_enforcer.h"
 #include "network/proxy/service_proxy.h"
@@ -45,12 +46,15 @@ class NodeNetwork::Reconciler {
         host_(std::move(host)),
         inside_(std::move(inside)),
         events_(client, loop, "kubelet", "skiff-network", node->layout().node_name),
+        balancers_(node, client, loop, &events_, logger),
         tables_(node, &host_, &inside_),
         proxy_(node, &tables_, client, loop, &events_, logger, [this] { OnProgrammed(); }),
         overlay_(node, &host_, client, loop, &events_, logger,
                  [this](const std::set<Subnet>& pods) { return proxy_.AdmitDirectPeers(pods); }),
         policy_(node, pods, &inside_, client, loop, logger),
-        patience_timer_(loop->PostAfter(kFirstSyncPatience, [this] { EndWaiting(); })) {}
+        patience_timer_(loop->PostAfter(kFirstSyncPatience, [this] { EndWaiting(); })) {
+    proxy_.SetExtension(std::bind_front(&BalancerAgent::Update, &balancers_));
+  }
   ~Reconciler() {
     loop_->Cancel(repair_timer_);
     loop_->Cancel(patience_timer_);
@@ -163,6 +167,7 @@ class NodeNetwork::Reconciler {
   NetlinkSocket host_;
   NetlinkSocket inside_;
   client::EventRecorder events_;
+  BalancerAgent balancers_;
   ProxyTables tables_;
   ServiceProxy proxy_;
   Overlay overlay_;

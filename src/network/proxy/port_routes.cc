@@ -5,7 +5,10 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "api/load_balancer.h"
 #include "api/validation/addresses.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 
@@ -79,6 +82,46 @@ void AddNodeRoutes(Frontend frontend, const Balancing& internal, const Balancing
   }
 }
 
+// Returns nothing if every client is admitted. A range that is not IPv4 admits none.
+std::optional<std::vector<Subnet>> SourceRangesOf(const corev1::Service& service) {
+  const auto& field = service.spec().load_balancer_source_ranges();
+  std::vector<std::string> texts(field.begin(), field.end());
+  const auto& annotations = service.metadata().annotations();
+  const auto legacy = annotations.find("service.beta.kubernetes.io/load-balancer-source-ranges");
+  if (texts.empty() && legacy != annotations.end()) {
+    texts = absl::StrSplit(legacy->second, ',', absl::SkipWhitespace());
+  }
+  if (texts.empty()) return std::nullopt;
+  std::set<Subnet> ranges;
+  for (const std::string& text : texts) {
+    if (const auto range = ParseApiCidr(absl::StripAsciiWhitespace(text))) ranges.insert(*range);
+  }
+  return std::vector<Subnet>(ranges.begin(), ranges.end());
+}
+
+// The routes of one port at the addresses in the Service's status.
+void AddBalancerRoutes(const corev1::Service& service, Frontend frontend, Balancing internal,
+                       Balancing external, const NodeLayout& node, std::vector<PortRoute>* routes) {
+  internal.sources = external.sources = SourceRangesOf(service);
+  const auto& entries = service.status().load_balancer().ingress();
+  if (api::IsBalancedOn(service, api::kOnNodeAddresses)) {
+    for (const corev1::PortStatus& port : entries.Get(0).ports()) {
+      if (port.port() != frontend.port || ProtocolNumber(port.protocol()) != frontend.protocol) {
+        continue;
+      }
+      AddNodeRoutes(frontend, internal, external, node.primary, node, routes);
+    }
+    return;
+  }
+  // As in kube-proxy, this also serves the addresses of other load balancer controllers.
+  for (const corev1::LoadBalancerIngress& entry : entries) {
+    frontend.address = ParseIpv4(entry.ip()).value_or(0);
+    if (frontend.address == 0 || entry.ip_mode() == "Proxy") continue;
+    routes->push_back({.frontend = frontend, .internal = internal});
+    if (node.primary) routes->back().external = external;
+  }
+}
+
 }  // namespace
 
 uint8_t ProtocolNumber(const std::string& name) {
@@ -135,6 +178,9 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
       routes.push_back({.frontend = frontend, .internal = endpoints.cluster});
       if (node.primary) routes.back().external = external;
     }
+    if (spec.type() == "LoadBalancer") {
+      AddBalancerRoutes(service, frontend, endpoints.cluster, external, node, &routes);
+    }
     frontend.port = port.node_port();
     if (frontend.port != 0) {
       AddNodeRoutes(frontend, endpoints.cluster, external, node.primary, node, &routes);
@@ -147,6 +193,13 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
       route.external.reset();
     }
   }
+  return routes;
+}
+
+std::vector<PortRoute> RoutesOfHealthCheck(uint16_t port, Backend server, const NodeLayout& node) {
+  std::vector<PortRoute> routes;
+  const Balancing target{.backends = {server}};
+  AddNodeRoutes({0, IPPROTO_TCP, port}, target, target, node.primary, node, &routes);
   return routes;
 }
 

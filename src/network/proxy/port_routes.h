@@ -40,6 +40,8 @@ struct Balancing {
   // Without backends, connections are refused; but they are dropped if the traffic policy is Local
   // and other nodes have endpoints, as kube-proxy does.
   bool drop = false;
+  // If set, connections from other clients are dropped (loadBalancerSourceRanges).
+  std::optional<std::vector<Subnet>> sources = std::nullopt;
 
   bool Has(const Backend& backend) const;
   bool operator==(const Balancing&) const = default;
@@ -62,6 +64,9 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
                                        const std::vector<api::ObjectPtr>& slices,
                                        const std::optional<Backend>& builtin,
                                        const NodeLayout& node);
+
+// The routes of a healthCheckNodePort, which `server` answers.
+std::vector<PortRoute> RoutesOfHealthCheck(uint16_t port, Backend server, const NodeLayout& node);
 
 // The routes of a pod's host ports.
 std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& node);

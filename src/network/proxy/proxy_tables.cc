@@ -28,7 +28,7 @@ NftTuple ValueOf(const Backend& backend) {
 ProxyAction ActionOf(const Balancing& balancing) {
   const auto count = static_cast<uint32_t>(balancing.backends.size());
   // The clients of a single backend are remembered too, and stay with it when others are added.
-  return {count, count > 0 ? balancing.affinity_seconds : 0, balancing.drop};
+  return {count, count > 0 ? balancing.affinity_seconds : 0, balancing.drop, balancing.sources};
 }
 
 }  // namespace

@@ -81,8 +81,18 @@ void ResetNodeTable(const NodeLayout& node, NftBatch* batch) {
 void AddProxyAction(const ProxyAction& action, uint32_t number, NftBatch* batch) {
   std::string chain = action.drop ? "drop_traffic" : absl::StrCat("pick_", action.backends);
   if (action.affinity_seconds != 0) absl::StrAppend(&chain, "_for_", action.affinity_seconds, "s");
+  if (action.sources) absl::StrAppend(&chain, "_restricted_", number);
   batch->AddChain(chain);
   batch->AddElement(kActionsMap, {.key = NftTuple().Mark(number), .chain = chain});
+  if (action.sources) {
+    const std::string filter = absl::StrCat("sources_", number);
+    batch->AddChain(filter);
+    for (const Subnet& range : *action.sources) {
+      batch->AddRule(filter, NftRule().Address(kSource, range).Return());
+    }
+    batch->AddRule(filter, NftRule().Drop());
+    batch->AddRule(chain, NftRule().Jump(filter));
+  }
   if (action.backends == 0) {
     batch->AddRule(chain, action.drop ? NftRule().Drop() : NftRule().Goto("refuse"));
     return;

@@ -5,7 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "network/kernel/nftables.h"
 #include "network/node_layout.h"
@@ -31,6 +33,7 @@ struct ProxyAction {
   uint32_t backends = 0;
   uint32_t affinity_seconds = 0;
   bool drop = false;
+  std::optional<std::vector<Subnet>> sources = std::nullopt;  // If set, the only clients.
   auto operator<=>(const ProxyAction&) const = default;
 };
 

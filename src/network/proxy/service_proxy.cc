@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
+#include "network/proxy/port_holder.h"
 
 namespace skiff::network {
 namespace {
@@ -126,14 +127,17 @@ void ServiceProxy::Sync() {
 void ServiceProxy::SyncService(const std::string& key) {
   const api::ObjectPtr service = services_.Get(key);
   std::vector<PortRoute> routes;
+  std::vector<api::ObjectPtr> slices;
   if (service != nullptr) {
-    std::vector<api::ObjectPtr> slices;
     if (const auto found = slices_of_service_.find(key); found != slices_of_service_.end()) {
       for (const std::string& slice : found->second) slices.push_back(slices_.Get(slice));
     }
     std::optional<Backend> builtin;
     if (const auto found = builtin_.find(key); found != builtin_.end()) builtin = found->second;
     routes = RoutesOfService(service->As<corev1::Service>(), slices, builtin, node_->layout());
+  }
+  if (extend_) {
+    for (PortRoute& route : extend_(key, service, slices)) routes.push_back(std::move(route));
   }
   const std::string owner = "services/" + key;
   if (!ReservePorts(owner, service, &routes)) dirty_services_.insert(key);
@@ -169,10 +173,12 @@ bool ServiceProxy::ReservePorts(const std::string& owner, const api::ObjectPtr& 
     complete = false;
     if (earlier != before.end()) continue;  // It has been reported.
     const NodeLayout& node = node_->layout();
+    const std::string holder = ProcessWithPort(node_->host(), route.frontend);
     events_->Record(
         *object, "Warning", "PortUnavailable",
         absl::StrCat("Node ", node.node_name, " cannot publish ", route.frontend.ToString(), ": ",
-                     bound.status().message(), ". Free the port or choose another",
+                     bound.status().message(), holder.empty() ? "" : ", by " + holder,
+                     ". Free the port or choose another",
                      route.frontend.address != 0
                          ? ""
                          : "; meanwhile it is served at " + FormatIpv4(node.host_address())));

@@ -26,6 +26,12 @@ class ServiceProxy {
 
   // Sends the traffic of the Service "NAMESPACE/NAME" to `backend` instead of its endpoints.
   void SetBuiltinBackend(const std::string& service, Backend backend);
+  // `extend` is called with every changed Service, null if it is gone, and with its EndpointSlices.
+  // It returns further routes of that Service.
+  using Extension =
+      std::function<std::vector<PortRoute>(const std::string& key, const api::ObjectPtr& service,
+                                           const std::vector<api::ObjectPtr>& slices)>;
+  void SetExtension(Extension extend) { extend_ = std::move(extend); }
   // Replaces the tables, after somebody else has changed them.
   void Rebuild();
   // Has the host's table admit these directly routed pod subnets. Returns whether it does already;
@@ -50,6 +56,7 @@ class ServiceProxy {
   client::EventRecorder* const events_;
   const Logger logger_;
   const std::function<void()> programmed_;
+  Extension extend_;
   client::Informer services_;
   client::Informer slices_;
   client::Informer pods_;

@@ -1,0 +1,62 @@
+#include "network/balancer/balancer_agent.h"
+
+#include "api/load_balancer.h"
+#include "k8s.io/api/discovery/v1/generated.pb.h"
+
+namespace skiff::network {
+namespace {
+
+// Returns the addresses of the ready endpoints, by node.
+std::map<std::string, std::set<std::string>> ReadyEndpointsByNode(
+    const std::vector<api::ObjectPtr>& slices) {
+  std::map<std::string, std::set<std::string>> ready;
+  for (const api::ObjectPtr& slice : slices) {
+    for (const auto& endpoint : slice->As<discoveryv1::EndpointSlice>().endpoints()) {
+      const auto& conditions = endpoint.conditions();
+      if (endpoint.addresses().empty() || (conditions.has_ready() && !conditions.ready())) continue;
+      ready[endpoint.node_name()].insert(endpoint.addresses(0));
+    }
+  }
+  return ready;
+}
+
+}  // namespace
+
+std::vector<PortRoute> BalancerAgent::Update(const std::string& key, const api::ObjectPtr& object,
+                                             const std::vector<api::ObjectPtr>& slices) {
+  const corev1::Service& service =
+      object != nullptr ? object->As<corev1::Service>() : corev1::Service::default_instance();
+  const NodeLayout& layout = node_->layout();
+  if (layout.primary && api::IsBalancedOn(service, api::kOnPoolAddress)) {
+    AnnouncedService announced{
+        object, ParseIpv4(service.status().load_balancer().ingress(0).ip()).value_or(0), {}};
+    if (service.spec().external_traffic_policy() == "Local") {
+      announced.nodes.emplace();
+      for (const auto& [name, ready] : ReadyEndpointsByNode(slices)) announced.nodes->insert(name);
+    }
+    if (!announcer_) announcer_ = std::make_unique<Announcer>(node_, client_, loop_, events_);
+    announcer_->Set(key, std::move(announced));
+  } else if (announcer_ != nullptr) {
+    announcer_->Remove(key);
+    if (announcer_->empty()) announcer_.reset();
+  }
+
+  const int32_t port = service.spec().health_check_node_port();
+  if (port == 0) {
+    health_checks_.erase(key);
+    return {};
+  }
+  if (!health_checks_.contains(key)) {
+    auto opened = HealthCheckServer::Open(*node_, loop_);
+    if (!opened.ok()) {
+      logger_.Error("cannot serve the health check of %s: %s", key, opened.status().message());
+      return {};
+    }
+    health_checks_[key] = *std::move(opened);
+  }
+  HealthCheckServer& server = *health_checks_[key];
+  server.Report(service.metadata(), ReadyEndpointsByNode(slices)[layout.node_name].size());
+  return RoutesOfHealthCheck(static_cast<uint16_t>(port), {layout.router(), server.port()}, layout);
+}
+
+}  // namespace skiff::network
