@@ -710,6 +710,60 @@ SKIFF_API int skiff_admission_dry_run(const skiff_admission* admission);
 SKIFF_API skiff_code skiff_admission_set_object(skiff_admission* admission, const char* object,
                                                 skiff_error** error);
 
+/* Where the default scheduler puts a pod: "spread", on the emptiest node that fits, or "binpack",
+ * on the fullest. NULL or "": "spread". skiff_cluster_open returns INVALID for other values. */
+SKIFF_API void skiff_options_set_scheduling_strategy(skiff_options* options, const char* strategy);
+
+/* Up to 256 pending pods, by priority and age, and the free resources of the nodes that can take
+ * them. Both are addressed by indexes from 0. It lives during the callback. */
+typedef struct skiff_offer skiff_offer;
+
+/* Accepts nodes for some pods of the offer; the other pods are declined. With any code but SKIFF_OK
+ * no pod is bound, and the pods are offered again with a back-off of 1 to 10 s. It runs on a thread
+ * of its own, one call at a time; on a virtual clock, on the cluster's thread. It may block, which
+ * delays its own pods and skiff_cluster_close. It must not call the cluster (INVALID). */
+typedef skiff_code (*skiff_offer_fn)(void* context, skiff_offer* offer, skiff_error** error);
+
+/* Adds a scheduler for the pods whose spec.schedulerName is `name` (docs/scheduling.md). The name
+ * is copied. skiff_cluster_open returns INVALID if `decide` is NULL, if another scheduler has the
+ * name, or if it has characters other than lower-case letters, digits, '-' and '.'. `destroy` may
+ * be NULL; it gets `context` once no call can follow. */
+SKIFF_API void skiff_options_add_scheduler(skiff_options* options, const char* name,
+                                           skiff_offer_fn decide, void* context,
+                                           skiff_destroy_fn destroy);
+
+/* These do not block, and return 0 or "" for NULL, an index out of range or an unknown resource.
+ * Names live during the callback. Amounts of "cpu" are in thousandths, of "memory" in bytes and of
+ * other resources in units. skiff_offer_fits returns 1 if the node satisfies the pod's requests and
+ * constraints. No result reflects the assignments of skiff_offer_accept. */
+SKIFF_API size_t skiff_offer_pod_count(const skiff_offer* offer);
+SKIFF_API size_t skiff_offer_node_count(const skiff_offer* offer);
+SKIFF_API const char* skiff_offer_pod_name(const skiff_offer* offer, size_t pod);
+SKIFF_API const char* skiff_offer_node_name(const skiff_offer* offer, size_t node);
+SKIFF_API int64_t skiff_offer_pod_request(const skiff_offer* offer, size_t pod,
+                                          const char* resource);
+SKIFF_API int64_t skiff_offer_node_available(const skiff_offer* offer, size_t node,
+                                             const char* resource);
+SKIFF_API int skiff_offer_fits(const skiff_offer* offer, size_t pod, size_t node);
+
+/* The whole offer, to be freed with skiff_string_free:
+ *   {"pods":[{"pod":{...},"requests":{"cpu":100},"nodes":[0]}],
+ *    "nodes":[{"name":"node-0","labels":{...},"free":{"cpu":4000,"pods":110}}]} */
+SKIFF_API skiff_code skiff_offer_json(const skiff_offer* offer, char** json, skiff_error** error);
+
+/* Assigns a pod to a node. After the callback the cluster checks the pod's requests and constraints
+ * again, and binds it or offers it again. INVALID: an index is out of range, or the pod is assigned
+ * already; nothing changes. */
+SKIFF_API skiff_code skiff_offer_accept(skiff_offer* offer, size_t pod, size_t node,
+                                        skiff_error** error);
+
+/* Sets the reason (UTF-8, copied, may be NULL) that the declined pods show. They are offered again
+ * when another pod of this scheduler is created or assigned, when a node changes or a pod leaves
+ * one, every five minutes, and after `retry_after_ms` unless that is -1. INVALID: the delay is
+ * neither positive nor -1. */
+SKIFF_API skiff_code skiff_offer_decline(skiff_offer* offer, const char* reason,
+                                         int64_t retry_after_ms, skiff_error** error);
+
 /* One start of a container, for whoever runs it to report on. Any thread, at any time until it is
  * freed, also when its cluster is closed. */
 typedef struct skiff_container skiff_container;

@@ -124,6 +124,9 @@ struct ClusterOptions {
   std::set<std::string> disable;
   // The addresses of LoadBalancer Services, as a CIDR or "FIRST-LAST". Empty: the nodes' addresses.
   std::string load_balancer_pool;
+  // Where the default scheduler puts a pod: "spread" (also if empty), on the emptiest node that
+  // fits, or "binpack", on the fullest. It is not stored; give all members the same value.
+  std::string scheduling_strategy;
 };
 
 struct WatchEvent {

@@ -17,7 +17,9 @@
 // one's controllers call back: the two would wait for each other.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -164,10 +166,63 @@ struct CustomRuntime {
   std::function<void(const std::string& id, bool force)> stop;
 };
 
+// ---- schedulers ---------------------------------------------------------------------------------
+
+// Amounts by resource name: "cpu" in thousandths, "memory" in bytes, others in units.
+using OfferedAmounts = std::map<std::string, int64_t>;
+
+struct OfferedNode {
+  std::string name;
+  std::map<std::string, std::string> labels;
+  OfferedAmounts free;  // Allocatable minus requested, including "pods".
+};
+
+struct OfferedPod {
+  std::string name_space;
+  std::string name;
+  std::string json;  // The whole pod.
+  OfferedAmounts requests;
+  // The nodes that satisfy the pod's requests and constraints, as ascending indexes into
+  // Offer::nodes. Never empty. Other pods of the same offer are not taken into account.
+  std::vector<size_t> nodes;
+};
+
+struct Offer {
+  std::vector<OfferedPod> pods;  // At most 256, by priority and then by age.
+  std::vector<OfferedNode> nodes;
+};
+
+struct OfferReply {
+  struct Assignment {
+    size_t pod = 0;   // An index into Offer::pods. A pod may appear once.
+    size_t node = 0;  // An index into Offer::nodes.
+  };
+  std::vector<Assignment> accepted;
+  // The other pods are declined and show this reason. They are offered again when another pod of
+  // this scheduler is created or assigned, when a node changes or a pod leaves one, and every five
+  // minutes.
+  std::string decline_reason;
+  std::optional<absl::Duration> retry_after;  // Also offers them again after this positive delay.
+};
+
+// Places the pods whose spec.schedulerName is its name. `offer` receives pending pods and the free
+// resources of nodes, and accepts or declines. The cluster checks each assignment against the pod's
+// requests and constraints before it binds the pod; a pod that no longer fits is offered again.
+// After an error no pod is bound, and the pods are offered again with a back-off of 1 to 10 s.
+//
+// Threads: its own, one call at a time, only on the member that leads. It may block, which delays
+// its own pods and Cluster::Close. It must not call the cluster (kInvalidArgument). On a virtual
+// clock it runs on the cluster's one thread.
+struct CustomScheduler {
+  std::string name;  // Lower-case letters, digits, '-' and '.'. Unique, and not a built-in name.
+  std::function<absl::StatusOr<OfferReply>(const Offer&)> offer;
+};
+
 struct Extensions {
   std::vector<Controller> controllers;
   std::vector<AdmissionHook> admission;
   std::vector<CustomRuntime> runtimes;
+  std::vector<CustomScheduler> schedulers;
 };
 
 }  // namespace skiff

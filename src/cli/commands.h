@@ -30,6 +30,7 @@ struct DevOptions {
   std::string cluster_domain;
   std::vector<std::string> disable;
   std::string load_balancer_pool;
+  std::string scheduling_strategy;
   std::string registries;
   std::string devices;
   bool direct_routing = false;

@@ -47,6 +47,7 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.cluster_domain = options.cluster_domain;
   out.disable.insert(options.disable.begin(), options.disable.end());
   out.load_balancer_pool = options.load_balancer_pool;
+  out.scheduling_strategy = options.scheduling_strategy;
   out.registries = options.registries;
   out.devices = options.devices;
   out.direct_routing = options.direct_routing;

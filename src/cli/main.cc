@@ -102,6 +102,8 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "linux, process or fake: for pods that name none");
   command->add_option("--registries", options->registries, kRegistriesHelp);
   AddMachineOptions(command, &options->devices, &options->direct_routing);
+  command->add_option("--scheduling-strategy", options->scheduling_strategy,
+                      "spread or binpack: for pods of the default scheduler (spread)");
   command->add_option("--cluster-cidr", options->cluster_cidr,
                       "IPv4 range of pod addresses (a free 10.N.0.0/16)");
   command->add_option("--service-cidr", options->service_cidr,

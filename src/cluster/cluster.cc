@@ -21,6 +21,7 @@
 #include "cluster/callback.h"
 #include "cluster/control_plane.h"
 #include "cluster/custom_admission.h"
+#include "cluster/custom_scheduler.h"
 #include "cluster/driven_client.h"
 #include "cluster/extensions.h"
 #include "cluster/gate.h"
@@ -306,6 +307,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       group.count = options_.members;
       group.controllers_off = options_.controllers_off;
       group.network = network_;
+      SKIFF_ASSIGN_OR_RETURN(group.scheduling, MakeSchedulerOptions(options_));
       group.plugins = std::move(plugins);
       SKIFF_ASSIGN_OR_RETURN(group.tokens, MakeTokens());
       SKIFF_ASSIGN_OR_RETURN(group_, MemberGroup::Open(std::move(group), time, sink_, &metrics_));
@@ -321,6 +323,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     SKIFF_RETURN_IF_ERROR(Meet(&plane));
     plane.controllers_off = options_.controllers_off;
     plane.network = network_;
+    SKIFF_ASSIGN_OR_RETURN(plane.scheduling, MakeSchedulerOptions(options_));
     plane.plugins = std::move(plugins);
     SKIFF_ASSIGN_OR_RETURN(plane.tokens, MakeTokens());
     if (!authority_.key_pem.empty()) {

@@ -155,9 +155,9 @@ void ControlPlane::StartLoops() {
         return MayHaveCertificate(*server->authorizer(), user, right);
       },
       controllers::ControllerSettings{.network = options_.network});
-  scheduler_ = std::make_unique<scheduler::Scheduler>(server_.get(), scheduler_loop_.get(),
-                                                      /*record=*/nullptr,
-                                                      Logger(sink_, "scheduler"), metrics_);
+  scheduler_ = std::make_unique<scheduler::Scheduler>(
+      server_.get(), scheduler_loop_.get(),
+      /*record=*/nullptr, Logger(sink_, "scheduler"), metrics_, options_.scheduling);
   RunOnLoop(control_loop_.get(), [&] { controllers_->Start(); });
   RunOnLoop(scheduler_loop_.get(), [&] { scheduler_->Start(); });
 }

@@ -37,6 +37,7 @@ struct ControlPlaneOptions {
   // With the authority that the API knows its clients by; null: it has none.
   controllers::SignForClient sign_for_client;
   api::ClusterNetwork network;
+  scheduler::SchedulerOptions scheduling;
 };
 
 class ControlPlane {

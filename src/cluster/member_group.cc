@@ -63,6 +63,7 @@ absl::Status MemberGroup::Start(int member, bool stands) {
   options.plugins = options_.plugins;
   options.tokens = options_.tokens;
   options.network = options_.network;
+  options.scheduling = options_.scheduling;
   options.storage = one.disk->Open();
   options.faults = &write_faults_;
   options.meet = [this, member, stands](Loop* loop) {

@@ -28,6 +28,7 @@ struct MemberGroupOptions {
   std::shared_ptr<const apiserver::AccountTokens> tokens =
       std::make_shared<apiserver::AccountTokens>();  // As ControlPlaneOptions has it.
   api::ClusterNetwork network;
+  scheduler::SchedulerOptions scheduling;
   // Longer than between machines: in virtual time nobody is kept waiting, and each tick of an idle
   // hour has to be lived through.
   absl::Duration tick = absl::Milliseconds(250);

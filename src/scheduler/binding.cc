@@ -71,6 +71,7 @@ void Scheduler::OnBound(Pod& pod, const absl::Status& status) {
   if (!pod.assumed) return;  // The watch has told of another outcome meanwhile.
   logger_.Warning("binding %s failed: %s", pod.info.key, status.message());
   pod.assumed = false;
+  UpdateGang(pod);
   Release(pod);
   OnRoomChanged(node);  // There is room again.
   pod.failed_because = std::string(status.message());

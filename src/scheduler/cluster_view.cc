@@ -123,6 +123,7 @@ void Scheduler::Forget(Pod& pod) {
   const std::string node = pod.node;
   queue_.Remove(&pod);
   retries_.erase(key);
+  gangs_.Update(&pod, GangRole::kNone);
   Release(pod);
   if (pod.has_claims) IndexClaims(pod, /*add=*/false);
   const auto waiting = waiting_for_node_.find(HomeOf(pod.object->As<corev1::Pod>()));
@@ -144,6 +145,14 @@ Scheduler::Pod& Scheduler::Meet(const std::string& key, const api::ObjectPtr& ob
   pod.told_at = loop_->clock().Now();
   pod.has_claims = api::HasClaims(now.spec());
   if (pod.has_claims) IndexClaims(pod, /*add=*/true);
+  const std::string& scheduler = now.spec().scheduler_name();
+  pod.info.strategy = scheduler == kBinPackSchedulerName  ? Strategy::kBinPack
+                      : scheduler == kSpreadSchedulerName ? Strategy::kSpread
+                                                          : default_strategy_;
+  if (const auto external = external_.find(scheduler); external != external_.end()) {
+    pod.external = &external->second;
+    Notify(kOfferedPodsChanged);  // Declined pods may be acceptable together with this one.
+  }
   return pod;
 }
 
@@ -177,10 +186,22 @@ void Scheduler::OnPod(const client::WatchEvent& event) {
     Forget(it->second);
     it = pods_.end();
   }
-  if (is_over) return;
+  if (is_over) {
+    const bool succeeded =
+        event.type != client::EventType::kDeleted && now.status().phase() == "Succeeded";
+    return gangs_.SetSucceeded(now.metadata(), succeeded);
+  }
   const api::ObjectPtr before = it == pods_.end() ? nullptr : it->second.object;
   Pod& pod = before == nullptr ? Meet(key, event.object) : it->second;
-  const bool changed = before != nullptr && Update(pod, event.object);
+  bool changed = before != nullptr && Update(pod, event.object);
+  const GangRole role = pod.gang_role;
+  const std::string gang = pod.gang;
+  UpdateGang(pod);
+  if (pod.gang_role == GangRole::kPlaced && role != GangRole::kPlaced) WakeGang(pod.gang);
+  // An annotation may have changed the pod's gang or its size.
+  if (before != nullptr && (!gang.empty() || !pod.gang.empty())) {
+    changed |= !api::SameEntries(before->meta().annotations(), now.metadata().annotations());
+  }
   if (const std::string& node = now.spec().node_name(); !node.empty()) {
     const bool elsewhere = pod.nominated || pod.node != node;
     if (!pod.assumed && !elsewhere) return;

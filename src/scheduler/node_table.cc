@@ -123,6 +123,14 @@ std::vector<NodeRow> NodeTable::rows() const {
   return out;
 }
 
+std::map<std::string, int64_t> NodeTable::Free(NodeRow row) const {
+  std::map<std::string, int64_t> out;
+  for (const Column& column : columns_) {
+    if (column.allocatable[row] > 0) out[column.resource] = std::max<int64_t>(0, column.free[row]);
+  }
+  return out;
+}
+
 NodeTable::Load NodeTable::LoadOf(const PodInfo& pod) {
   const auto amount = [&pod](const char* resource, int64_t least) {
     const auto asked = pod.requests.find(resource);

@@ -124,6 +124,9 @@ class NodeTable {
   void FindVictims(const PodInfo& info, const Budgets& budgets, Rng& rng, Topology* topology,
                    Placement* placement);
 
+  // Returns what is not requested of each resource that the node has.
+  std::map<std::string, int64_t> Free(NodeRow row) const;
+
   // For rules over several nodes.
   std::vector<NodeRow> rows() const;
   const RowSet& live() const { return labels_.live(); }

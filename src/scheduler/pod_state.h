@@ -15,6 +15,10 @@
 
 namespace skiff::scheduler {
 
+struct OfferQueue;
+
+enum class GangRole { kNone, kPending, kPlaced };
+
 struct PodState {
   // Sorts pods by descending priority, then by age.
   using Position = std::pair<int64_t, uint64_t>;
@@ -34,6 +38,14 @@ struct PodState {
   int failed_bindings = 0;     // In a row.
   std::string failed_because;  // The last of them.
   bool has_claims = false;
+
+  OfferQueue* external = nullptr;  // Null if a built-in scheduler places it.
+  std::string accepted_node;       // Chosen by the external scheduler, and not yet assumed.
+
+  // Maintained by Gangs.
+  std::string gang;
+  GangRole gang_role = GangRole::kNone;
+  bool told_gang_ignored = false;
 
   // Maintained by SchedulingQueue.
   bool parked = false;

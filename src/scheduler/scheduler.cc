@@ -17,7 +17,6 @@ constexpr size_t kAttemptsPerPass = 256;
 constexpr size_t kSlowAttempt = 4;
 // No attempt starts while this many commits are in flight, which bounds the store's backlog.
 constexpr int kMaxInFlight = 2048;
-constexpr absl::string_view kSchedulerName = "default-scheduler";
 // Between attempts to bind one pod: doubled each time.
 constexpr absl::Duration kFirstRetry = absl::Seconds(1);
 constexpr absl::Duration kLongestRetry = absl::Seconds(10);
@@ -27,8 +26,8 @@ constexpr int kDoublings = 4;  // From the first to the longest.
 
 bool Scheduler::IsOurs(const corev1::Pod& pod) const {
   const std::string& name = pod.spec().scheduler_name();
-  return (name.empty() || name == kSchedulerName) && pod.spec().scheduling_gates().empty() &&
-         !pod.metadata().has_deletion_timestamp();
+  return (IsBuiltInScheduler(name) || external_.contains(name)) &&
+         pod.spec().scheduling_gates().empty() && !pod.metadata().has_deletion_timestamp();
 }
 
 std::string Scheduler::WhyNotOurs(const corev1::Pod& pod) const {
@@ -44,7 +43,7 @@ std::string Scheduler::WhyNotOurs(const corev1::Pod& pod) const {
 }
 
 Scheduler::Scheduler(client::Client* client, Executor* loop, RecordEvent record, Logger logger,
-                     Metrics* metrics)
+                     Metrics* metrics, SchedulerOptions options)
     : client_(client),
       loop_(loop),
       record_(std::move(record)),
@@ -57,13 +56,22 @@ Scheduler::Scheduler(client::Client* client, Executor* loop, RecordEvent record,
       bindings_(client, loop),
       updates_(client, loop),
       event_writes_(client, loop),
-      events_(&event_writes_, loop, "kube-scheduler", "default-scheduler") {}
+      events_(&event_writes_, loop, "kube-scheduler", "default-scheduler"),
+      default_strategy_(options.default_strategy) {
+  for (const ExternalScheduler& external : options.external) {
+    external_[external.name].scheduler = external;
+  }
+}
 
 Scheduler::~Scheduler() { SKIFF_CHECK(!running_); }
 
 void Scheduler::Start() {
   running_ = true;
   alive_ = std::make_shared<bool>(true);
+  {
+    MutexLock lock(&inbox_->mutex);
+    inbox_->loop = loop_;
+  }
   node_watch_ = Watch(api::ResourceOf<corev1::Node>(), &Scheduler::OnNode, &nodes_seen_);
   namespace_watch_ =
       Watch(api::ResourceOf<corev1::Namespace>(), &Scheduler::OnNamespace, &namespaces_seen_);
@@ -80,7 +88,16 @@ void Scheduler::Stop() {
   namespace_watch_.reset();
   budget_watch_.reset();
   volumes_.reset();
+  gang_sizes_.reset();
   backlog_.clear();
+  {
+    MutexLock lock(&inbox_->mutex);
+    inbox_->loop = nullptr;
+  }
+  for (auto& [name, external] : external_) {
+    if (external.timer != 0) loop_->Cancel(external.timer);
+    external = {std::move(external.scheduler)};
+  }
   bindings_.Cancel();
   updates_.Cancel();
   for (Executor::TimerId* timer : {&restart_, &reminder_}) {
@@ -92,7 +109,8 @@ void Scheduler::Stop() {
 bool Scheduler::Settled() const {
   return running_ && restart_ == 0 && SeesAll() && backlog_.empty() && !queue_.HasWork() &&
          in_flight_ == 0 && !pass_posted_ && retries_.empty() &&
-         (volumes_ == nullptr || volumes_->Settled());
+         (volumes_ == nullptr || volumes_->Settled()) &&
+         (gang_sizes_ == nullptr || gang_sizes_->Settled());
 }
 
 Scheduler::View Scheduler::Inspect() const {
@@ -128,6 +146,7 @@ void Scheduler::Restart(absl::Status why) {
     nominated_.clear();
     nominated_by_node_.clear();
     claim_users_.clear();
+    gangs_ = Gangs();
     budgets_ = Budgets();
     nodes_seen_ = pods_seen_ = namespaces_seen_ = budgets_seen_ = false;
     in_flight_ = 0;
@@ -142,6 +161,9 @@ void Scheduler::Enqueue(Pod& pod) {
 
 void Scheduler::Notify(Changes changes) {
   queue_.Notify(changes);
+  if ((changes & (kRoomChanged | kOfferedPodsChanged)) != 0) {
+    for (auto& [name, external] : external_) external.outdated = true;
+  }
   if (queue_.HasWork()) PostPass();
 }
 
@@ -172,14 +194,23 @@ void Scheduler::PostPass() {
   });
 }
 
-Placement Scheduler::Place(Pod& pod, const PodVolumes* volumes, bool* restricted) {
+Placement Scheduler::Place(Pod& pod, const PodVolumes* volumes, bool* restricted,
+                           bool may_preempt) {
   // What is kept for less important ones, and for itself, is free to it.
   YieldNominationsBelow(pod.info.priority);
   SetInTable(pod, false);
   Topology neighbours(*pod.info.pod, &table_);
   const auto kept = pod.nominated ? std::optional(pod.row) : std::nullopt;
-  Placement placement = table_.Place(pod.info, loop_->rng(), &neighbours, kept, volumes);
-  if (!placement.row) {
+  Placement placement;
+  if (pod.external == nullptr) {
+    placement = table_.Place(pod.info, loop_->rng(), &neighbours, kept, volumes);
+  } else if (const auto accepted = table_.Find(pod.accepted_node)) {
+    Feasible feasible{{}, &placement};
+    feasible.rows.Set(*accepted, true);
+    table_.Filter(pod.info, &neighbours, volumes, &feasible);
+    if (!feasible.rows.empty()) placement.row = accepted;
+  }
+  if (!placement.row && may_preempt && pod.external == nullptr) {
     placement.ineligible = WhyIneligible(pod, placement);
     if (placement.ineligible.empty()) {
       table_.FindVictims(pod.info, budgets_, loop_->rng(), &neighbours, &placement);
@@ -198,6 +229,9 @@ void Scheduler::Pass() {
     if (pod == nullptr) break;
     cost += Attempt(*pod);
   }
+  for (auto& [name, external] : external_) {
+    if (!external.busy && !external.waiting.empty()) SendOffer(&external);
+  }
   updates_.Flush();
   bindings_.Flush();
   // Otherwise the completion of a commit posts the next pass.
@@ -205,6 +239,18 @@ void Scheduler::Pass() {
 }
 
 size_t Scheduler::Attempt(Pod& pod) {
+  if (pod.external != nullptr) {
+    queue_.Remove(&pod);
+    if (pod.accepted_node.empty()) {
+      pod.external->waiting.emplace(pod.position(), pod.info.key);
+    } else {
+      ApplyAssignments({&pod});
+    }
+    return 1;
+  }
+  if (pod.gang_role == GangRole::kPending) {
+    if (const std::optional<size_t> cost = AttemptGang(pod)) return *cost;
+  }
   bool restricted = false;
   const std::optional<Placement> placement =
       pod.has_claims ? PlaceWithVolumes(pod, &restricted) : Place(pod, nullptr, &restricted);
@@ -225,6 +271,7 @@ void Scheduler::Assume(Pod& pod, NodeRow row) {
   Release(pod);
   pod.assumed = true;
   Account(pod, node);
+  if (pod.gang_role != GangRole::kNone) UpdateGang(pod);
 }
 
 void Scheduler::ParkAlone(Pod& pod, Changes changes) {
@@ -261,9 +308,7 @@ void Scheduler::Retry(Pod& pod, int failures) {
   loop_->PostAfter(pause, [this, alive = alive_, key = pod.info.key] {
     if (!*alive || retries_.erase(key) == 0) return;
     const auto it = pods_.find(key);
-    if (it == pods_.end() || it->second.assumed || it->second.parked) return;
-    const auto& now = it->second.object->As<corev1::Pod>();
-    if (now.spec().node_name().empty() && IsOurs(now)) Enqueue(it->second);
+    if (it != pods_.end() && !it->second.parked && IsPending(it->second)) Enqueue(it->second);
   });
 }
 

@@ -20,7 +20,10 @@
 #include "client/event_recorder.h"
 #include "scheduler/budgets.h"
 #include "scheduler/commit_batcher.h"
+#include "scheduler/gangs.h"
 #include "scheduler/node_table.h"
+#include "scheduler/offer_queue.h"
+#include "scheduler/options.h"
 #include "scheduler/pod_state.h"
 #include "scheduler/scheduling_queue.h"
 
@@ -37,7 +40,7 @@ class Scheduler {
   // Everything given outlives it. `record` is called on the loop; if it is null, the scheduler
   // writes Events itself, in batches.
   Scheduler(client::Client* client, Executor* loop, RecordEvent record, Logger logger,
-            Metrics* metrics);
+            Metrics* metrics, SchedulerOptions options = {});
   ~Scheduler();
 
   // Both on the loop.
@@ -79,6 +82,8 @@ class Scheduler {
   bool IsOurs(const corev1::Pod& pod) const;
   // Why nobody here looks for a node for it; empty: somebody does, or it is on its way out.
   std::string WhyNotOurs(const corev1::Pod& pod) const;
+  // Whether the pod waits for a node from this scheduler or from an external one.
+  bool IsPending(const Pod& pod) const;
   void OnNode(const client::WatchEvent& event);
   void OnNodeDeleted(const std::string& name);
   void OnNamespace(const client::WatchEvent& event);
@@ -109,10 +114,12 @@ class Scheduler {
   void Remind();
   void Retry(Pod& pod, int failures);
   // Sets `restricted` if rules about neighbours took part in the decision.
-  Placement Place(Pod& pod, const PodVolumes* volumes, bool* restricted);
+  Placement Place(Pod& pod, const PodVolumes* volumes, bool* restricted, bool may_preempt = true);
   // Places a pod that has claims. Returns nothing if the pod now waits for its volumes.
   std::optional<Placement> PlaceWithVolumes(Pod& pod, bool* restricted);
   PodVolumes ExamineVolumes(const Pod& pod);
+  // Parks the pod and returns true if its claims rule out every node for now.
+  bool WaitsForVolumes(Pod& pod, const PodVolumes& volumes);
   // Adds the pod to `claim_users_`, or removes it.
   void IndexClaims(const Pod& pod, bool add);
   bool IsClaimInUse(const Pod& pod, const std::string& claim) const;
@@ -148,6 +155,29 @@ class Scheduler {
   // Tells of it, and sets the condition PodScheduled.
   void ReportFailure(Pod& pod, const std::string& reason, const std::string& message);
 
+  // gang_scheduling.cc
+  struct GangTrial;
+  // Call when the pod's state or assumption has changed.
+  void UpdateGang(Pod& pod);
+  void WakeGang(const std::string& name);
+  // Returns the cost as Attempt does, or nothing if the pod may be scheduled on its own.
+  std::optional<size_t> AttemptGang(Pod& pod);
+  void PlaceGang(const std::vector<Pod*>& members, size_t needed);
+  // Finds nodes for up to `needed` members, in their order. It leaves the table as it was.
+  GangTrial TryGang(const std::vector<Pod*>& members, size_t needed);
+  void ParkGang(const std::vector<Pod*>& members, const std::string& why, Changes awaited);
+  void AwaitGangVolumes(const std::vector<Pod*>& members, const GangTrial& trial);
+
+  // offers.cc
+  void SendOffer(OfferQueue* external);
+  // Returns the nodes that pass the pod's filters. Parks the pod if there are none.
+  RowSet NodesToOffer(Pod& pod);
+  void OnDecision(OfferQueue* external, const absl::StatusOr<OfferDecision>& decision);
+  // Binds pods to their `accepted_node` if they fit. Returns true if any does.
+  bool ApplyAssignments(absl::Span<Pod* const> pods);
+  void OnDeclined(OfferQueue* external, const std::vector<Pod*>& pods,
+                  const OfferDecision& decision);
+
   client::Client* const client_;
   Executor* const loop_;
   const RecordEvent record_;
@@ -161,6 +191,10 @@ class Scheduler {
   CommitBatcher event_writes_;
   client::EventRecorder events_;
 
+  const Strategy default_strategy_;
+  std::map<std::string, OfferQueue> external_;  // By schedulerName.
+  const std::shared_ptr<OfferInbox> inbox_ = std::make_shared<OfferInbox>();
+
   std::deque<EventBatch> backlog_;
   NodeTable table_;
   absl::node_hash_map<std::string, Pod> pods_;
@@ -173,6 +207,8 @@ class Scheduler {
   std::map<std::string, std::set<const Pod*>> claim_users_;  // By "namespace/claim".
   Budgets budgets_;
   std::unique_ptr<VolumeBinding> volumes_;  // Null until a pod has a claim.
+  Gangs gangs_;
+  std::unique_ptr<GangSizes> gang_sizes_;  // Null until a pod is in a gang.
   bool nodes_seen_ = false;
   bool pods_seen_ = false;
   bool namespaces_seen_ = false;

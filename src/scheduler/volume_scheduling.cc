@@ -43,11 +43,10 @@ PodVolumes Scheduler::ExamineVolumes(const Pod& pod) {
   return volumes_->Examine(*pod.info.pod, {has_node, is_in_use});
 }
 
-std::optional<Placement> Scheduler::PlaceWithVolumes(Pod& pod, bool* restricted) {
-  const PodVolumes volumes = ExamineVolumes(pod);
+bool Scheduler::WaitsForVolumes(Pod& pod, const PodVolumes& volumes) {
   if (volumes.incomplete()) {
     ParkAlone(pod, kVolumesChanged);
-    return std::nullopt;
+    return true;
   }
   if (!volumes.failure().empty()) {
     Nominate(pod, "");
@@ -56,8 +55,14 @@ std::optional<Placement> Scheduler::PlaceWithVolumes(Pod& pod, bool* restricted)
     ReportFailure(
         pod, "Unschedulable",
         absl::StrCat("0/", table_.size(), " nodes are available: ", volumes.failure(), "."));
-    return std::nullopt;
+    return true;
   }
+  return false;
+}
+
+std::optional<Placement> Scheduler::PlaceWithVolumes(Pod& pod, bool* restricted) {
+  const PodVolumes volumes = ExamineVolumes(pod);
+  if (WaitsForVolumes(pod, volumes)) return std::nullopt;
   Placement placement = Place(pod, &volumes, restricted);
   if (!placement.row || volumes.bound()) return placement;
   const api::NodeIdentity node{table_.Name(*placement.row), table_.labels(*placement.row)};

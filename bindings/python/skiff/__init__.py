@@ -18,6 +18,7 @@ from .harness import SavedCluster
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
 from .results import ExecResult, JobOutput
+from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
 from .streams import Event, LogStream, Watch
 from .worker import Worker, create_join_token
 
@@ -26,6 +27,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "ControllerClient", "Denied", "Event", "JobResult", "LogStream", "Member", "MemberInfo",
            "Review", "Runtime", "SavedCluster", "UserObjects", "Watch", "admission",
            "check_host", "controller", "restore_snapshot", "save_offline",
+           "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
            "Worker", "create_join_token",
            "Dashboard",
            "Client", "ExecResult", "Job", "JobOutput", "connect",

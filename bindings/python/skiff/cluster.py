@@ -8,7 +8,7 @@ import warnings
 import weakref
 from typing import Any, Iterable, List
 
-from . import errors, extend
+from . import errors, extend, scheduling
 from ._arguments import number as _number
 from ._arguments import text as _text
 from ._embedded import Embedded
@@ -67,6 +67,7 @@ class Cluster(Members, Embedded):
     registries: a file in the format of k3s' registries.yaml, with mirrors, private CAs and
     credentials for image pulls.
 
+    schedulers: the program's own (see scheduling).  scheduling_strategy: "spread" or "binpack".
     devices: a YAML file of extended resources and their device files, which the first node offers.
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
 
@@ -87,7 +88,9 @@ class Cluster(Members, Embedded):
                  cluster_domain: str | None = None,
                  registries: str | os.PathLike[str] | None = None,
                  devices: str | os.PathLike[str] | None = None, direct_routing: bool = False,
-                 disable: str | Iterable[str] = (), load_balancer_pool: str | None = None):
+                 disable: str | Iterable[str] = (), load_balancer_pool: str | None = None,
+                 schedulers: Iterable[scheduling.Scheduler] = (),
+                 scheduling_strategy: str | None = None):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -121,6 +124,8 @@ class Cluster(Members, Embedded):
             set_member(options, member)
             set_options(options, clock, seed, permute_order, controllers_off, members)
             callbacks = extend.add(options, controllers, admission, runtimes)
+            scheduling.add(options, schedulers, callbacks)
+            lib.skiff_options_set_scheduling_strategy(options, _text(scheduling_strategy))
             code = lib.skiff_cluster_open(options, ctypes.byref(pointer), ctypes.byref(error))
         finally:
             lib.skiff_options_free(ctypes.byref(options))
