@@ -17,8 +17,9 @@ from __future__ import annotations
 import ctypes
 import json
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Any, Callable, Iterable
+from typing import Any, Callable
 
 from . import errors
 from ._arguments import text
@@ -123,7 +124,7 @@ def _callback(definition: Scheduler, mark: object) -> Any:
         try:
             offer = Offer(pointer)
             definition.decide(offer)
-        except BaseException as raised:  # No exception may pass through C.
+        except BaseException as raised:  # noqa: BLE001 - no exception may pass through C.
             return _fail(f"scheduler {definition.name}", raised, error)
         finally:
             if offer is not None:
