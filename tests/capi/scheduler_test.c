@@ -50,6 +50,7 @@ TEST(a_scheduler_declines_and_then_accepts) {
                   "{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {schedulerName: last, "
                   "containers: [{name: c, image: x, resources: {requests: {cpu: 250m}}}]}}",
                   NULL, NULL, &error));
+  OK(skiff_advance(cluster, 1000, &error));
   OK(skiff_wait(cluster, "pods", NULL, "p", "condition=PodScheduled", SOON_MS, &error));
   char* pod = NULL;
   OK(skiff_get(cluster, "pods", NULL, "p", &pod, &error));
