@@ -140,7 +140,8 @@ class OnNodeAddresses(unittest.TestCase):
         balancer(self.cluster, "taken", 81)
         self.assertIn(f"(pid {os.getpid()})",
                       eventually(lambda: events(self.cluster, "taken", "PortUnavailable")))
-        self.assertEqual(self.outside.ask("192.0.2.1", 81).server, "other")
+        for client in self.outside, self.client:
+            self.assertEqual(client.ask("192.0.2.1", 81).server, "other")
         other.close()
         reaches(self.outside, "192.0.2.1", 81, "web")
 

@@ -202,7 +202,7 @@ class Restarts(unittest.TestCase):
 
 
 class OnAWorker(unittest.TestCase):
-    def test_the_ingress_proxy_and_the_api_across_hosts(self):
+    def test_the_ingress_proxy_the_api_and_a_start_without_a_server(self):
         network = lan.Lan(self.addCleanup)
         server = network.server("s1", "--nodes", "1").start()
         kubectl_support.write_image(network.directory / "image.tar")
@@ -225,6 +225,20 @@ class OnAWorker(unittest.TestCase):
             expect([own, proxy], [(web, server.host.ip, 8080)])
             eventually(lambda: connects(web, "10.96.0.1", 443))
             server.api.call("PATCH", f"{POLICIES}/web", {"spec": {"ingress": None, "egress": None}})
+
+        worker.kill()
+        server.api.call("PATCH", f"{POLICIES}/web", {"spec": {"egress": [{}]}})
+        worker.start()
+        expect([own, (web, server.host.ip, 8080)], [proxy])
+
+        # The worker loses its table and starts without a server, as after a reboot.
+        server.kill()
+        worker.kill()
+        worker.host.sh("for pin in /run/skiff*.netns; do"
+                       " nsenter --net=$pin nft delete table ip skiff-policy || true; done")
+        expect([proxy])
+        worker.start()
+        expect([own, (web, server.host.ip, 8080)], [proxy])
 
 
 if __name__ == "__main__":

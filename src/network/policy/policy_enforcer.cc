@@ -77,7 +77,8 @@ PolicyEnforcer::PolicyEnforcer(const NodeNamespace* node, const PodLinks* links,
       policies_(client, loop, api::ResourceOf<networkingv1::NetworkPolicy>()),
       add_ons_(client, loop, [this](const api::AddOns&) { ScheduleSync(); }),
       enforcing_(access(marker_path_.c_str(), F_OK) == 0),
-      table_lost_(enforcing_ && node->created()) {
+      table_lost_(enforcing_ && !table_.Exists()) {
+  if (table_lost_) ScheduleSync();
   for (const auto& [uid, address] : links->Addresses()) admitted_.insert(uid);
   policies_.AddHandler([this](const auto& before, const auto& now) { OnPolicy(before, now); });
   policies_.Start();
@@ -113,7 +114,7 @@ void PolicyEnforcer::OnPolicy(const api::ObjectPtr& before, const api::ObjectPtr
 
 void PolicyEnforcer::Rebuild() {
   table_.Invalidate();
-  table_lost_ = enforcing_;
+  table_lost_ = enforcing_ && !table_.Exists();
   programmed_pods_.clear();
   ScheduleSync();
 }

@@ -84,7 +84,7 @@ class PolicyEnforcer {
   std::set<uint32_t> used_addresses_;
   uint64_t newest_listed_ = 0;  // A worker's cached list has no revision of its own.
   bool enforcing_ = false;
-  bool table_lost_ = false;
+  bool table_lost_ = false;  // Until the policies are known again, all pods must be blocked.
   bool listing_ = false;
   Executor::TimerId sync_timer_ = 0;
   Executor::TimerId retry_timer_ = 0;

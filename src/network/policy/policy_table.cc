@@ -183,6 +183,10 @@ absl::Status PolicyTable::Apply(std::vector<PolicyElement> elements) {
   return status;
 }
 
+bool PolicyTable::Exists() const {
+  return NftChainMentions(socket_, {"ip", kPolicyTable, "forward"}, "ingress").value_or(false);
+}
+
 absl::Status PolicyTable::Block(uint32_t address) {
   for (const PolicySet set : {PolicySet::kIngressGroups, PolicySet::kEgressGroups}) {
     if (programmed_ && std::erase_if(*programmed_, [&](const PolicyElement& element) {

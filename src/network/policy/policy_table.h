@@ -24,6 +24,8 @@ class PolicyTable {
   absl::Status Apply(std::vector<PolicyElement> elements);
   // Makes the next Apply replace the table.
   void Invalidate() { programmed_.reset(); }
+  // Returns whether the kernel has the table, with the rule that filters ingress.
+  bool Exists() const;
   // Blocks one pod address, also in a table that an earlier process has left.
   absl::Status Block(uint32_t address);
   absl::Status Remove();

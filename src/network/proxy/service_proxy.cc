@@ -29,6 +29,15 @@ absl::StatusOr<UniqueFd> BindHostPort(const NetworkNamespace& host, const Fronte
   return socket;
 }
 
+// Lets pods, like other clients, reach the program that has a port at the machine's address.
+void LeaveToHost(Frontend frontend, const NodeLayout& node, std::vector<PortRoute>* routes) {
+  if (node.node_address() == node.host_address()) return;
+  frontend.address = node.node_address();
+  for (PortRoute& route : *routes) {
+    if (route.frontend == frontend) route.internal.reset();
+  }
+}
+
 }  // namespace
 
 ServiceProxy::ServiceProxy(const NodeNamespace* node, ProxyTables* tables, client::Client* client,
@@ -171,6 +180,7 @@ bool ServiceProxy::ReservePorts(const std::string& owner, const api::ObjectPtr& 
     }
     route.external.reset();
     complete = false;
+    if (route.frontend.address == 0) LeaveToHost(route.frontend, node_->layout(), routes);
     if (earlier != before.end()) continue;  // It has been reported.
     const NodeLayout& node = node_->layout();
     const std::string holder = ProcessWithPort(node_->host(), route.frontend);
