@@ -121,6 +121,10 @@ void skiff_options_set_direct_routing(skiff_options* options, int enabled) {
   if (options != nullptr) options->options.direct_routing = enabled != 0;
 }
 
+void skiff_options_set_eviction_hard(skiff_options* options, const char* thresholds) {
+  if (options != nullptr) Set(options, &options->options.eviction_hard, thresholds, "");
+}
+
 void skiff_options_set_registries(skiff_options* options, const char* path) {
   if (options != nullptr) Set(options, &options->options.registries, path, "");
 }

@@ -192,6 +192,11 @@ SKIFF_API void skiff_options_set_devices(skiff_options* options, const char* pat
  * the same link that also have this option. Default: 0. */
 SKIFF_API void skiff_options_set_direct_routing(skiff_options* options, int enabled);
 
+/* Thresholds below which the cluster's nodes or the worker report pressure and evict pods:
+ * "memory.available<100Mi,nodefs.available<5%". Copied; opening returns INVALID if it is malformed.
+ * NULL or "": no pod is evicted for node pressure. */
+SKIFF_API void skiff_options_set_eviction_hard(skiff_options* options, const char* thresholds);
+
 /* Frees *options and sets it to NULL. NULL and *NULL are ignored. */
 SKIFF_API void skiff_options_free(skiff_options** options);
 
@@ -248,6 +253,18 @@ SKIFF_API skiff_code skiff_check_host(char** json, skiff_error** error);
  * EXHAUSTED: the disk is full. Blocks on disk. */
 SKIFF_API skiff_code skiff_image_load(skiff_cluster* cluster, const char* path, char** references,
                                       skiff_error** error);
+
+/* Sets the current value of a metric; the HorizontalPodAutoscalers that use it act at once. The
+ * value is stored, and holds until it is published again. `name` has letters, digits and "_.:-".
+ * `value` is rounded to thousandths. `name_space` (may be NULL: "default") holds the metric.
+ * `labels` (may be NULL) is a JSON object of strings, in the syntax of Kubernetes labels. `object`
+ * (may be NULL: an External metric) is "KIND/NAME" for an Object metric, or "pod/NAME" for a Pods
+ * metric. INVALID: the name, a label, or a value that is NaN or above 9e15 in magnitude. NOT_FOUND:
+ * the namespace or the object does not exist. After an error the previous value holds. Any thread;
+ * blocks until the value is durable. */
+SKIFF_API skiff_code skiff_metric_publish(skiff_cluster* cluster, const char* name, double value,
+                                          const char* name_space, const char* labels,
+                                          const char* object, skiff_error** error);
 
 /* ---- objects ----------------------------------------------------------------------------------
  */

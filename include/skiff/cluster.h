@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -127,6 +128,19 @@ struct ClusterOptions {
   // Where the default scheduler puts a pod: "spread" (also if empty), on the emptiest node that
   // fits, or "binpack", on the fullest. It is not stored; give all members the same value.
   std::string scheduling_strategy;
+  // Thresholds below which the nodes report pressure and evict pods, as the kubelet's option:
+  // "memory.available<100Mi,nodefs.available<5%". Empty: no pod is evicted for node pressure.
+  std::string eviction_hard;
+};
+
+// One series of a metric, for Cluster::PublishMetric.
+struct PublishedMetric {
+  std::string name;  // Letters, digits and "_.:-".
+  double value = 0;  // Rounded to thousandths; at most 9e15 in magnitude.
+  std::string name_space = "default";
+  std::map<std::string, std::string> labels = {};  // In the syntax of Kubernetes labels.
+  // Empty: an External metric. "KIND/NAME": an Object metric, or for "pod/NAME" a Pods metric too.
+  std::string object = {};
 };
 
 struct WatchEvent {
@@ -320,6 +334,11 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
 
   // The absolute path of the data directory, which is a temporary one if the options named none.
   virtual std::string data_dir() const = 0;
+
+  // Sets the current value of a metric; the HorizontalPodAutoscalers that use it act at once. The
+  // value is stored, and holds until it is published again. kInvalidArgument: the name, the value
+  // or a label. kNotFound: the namespace or the object does not exist.
+  virtual absl::Status PublishMetric(const PublishedMetric& metric) = 0;
 };
 
 }  // namespace skiff

@@ -50,6 +50,7 @@ struct WorkerOptions {
   // As ClusterOptions::devices and ClusterOptions::direct_routing.
   std::string devices;
   bool direct_routing = false;
+  std::string eviction_hard;  // As ClusterOptions::eviction_hard.
 };
 
 class SKIFF_EXPORT Worker {

@@ -140,6 +140,10 @@ constexpr RuleRow kRules[] = {
     {"", "proxy", "", "nodes"},
     {"", "*", "", "nodes/log nodes/metrics nodes/proxy nodes/stats"},
     {"", "*", "", "nodes/configz nodes/healthz nodes/pods"},
+    // Skiff's own. metrics-server installs system:aggregated-metrics-reader, so that name stays
+    // free.
+    {"system:metrics-reader", "get list", "metrics.k8s.io", "nodes pods"},
+    {"", "get list", "custom.metrics.k8s.io external.metrics.k8s.io", "*"},
     {"system:monitoring", "get", "",
      "/healthz /healthz/* /livez /livez/* /metrics /metrics/slis /readyz /readyz/*"},
     {"", "get", "", "nodes/metrics"},
@@ -328,7 +332,7 @@ void AddTrustReader(std::vector<MessagePtr>* out) {
 
 std::vector<MessagePtr> DefaultRoles() {
   Roles roles = RolesWithRules();
-  Aggregate("view", "", &roles);
+  Aggregate("view", "system:metrics-reader", &roles);
   Aggregate("edit", "view", &roles);
   Aggregate("admin", "edit", &roles);
   roles["cluster-admin"] = ClusterAdmin();

@@ -24,6 +24,9 @@ class Metrics {
                                const std::map<std::string, std::string>& labels = {});
   prometheus::Gauge& Gauge(const std::string& name, const std::string& help,
                            const std::map<std::string, std::string>& labels = {});
+  // For durations in seconds. Its buckets reach from 100 microseconds to a minute.
+  prometheus::Histogram& Histogram(const std::string& name, const std::string& help,
+                                   const std::map<std::string, std::string>& labels = {});
 
   // All of it in text format version 0.0.4.
   std::string Text() const;

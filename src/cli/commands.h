@@ -34,6 +34,7 @@ struct DevOptions {
   std::string registries;
   std::string devices;
   bool direct_routing = false;
+  std::string eviction_hard;
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);

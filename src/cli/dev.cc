@@ -51,6 +51,7 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.registries = options.registries;
   out.devices = options.devices;
   out.direct_routing = options.direct_routing;
+  out.eviction_hard = options.eviction_hard;
   out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
   return out;
 }

@@ -80,6 +80,7 @@ CLI::App* AddClient(CLI::App& app, Arguments& args, const char* name, const char
   return command;
 }
 
+constexpr char kEvictionHelp[] = "Evict pods below these, as in memory.available<100Mi; or none";
 constexpr char kRegistriesHelp[] = "Registry mirrors, CAs and credentials, as k3s' registries.yaml";
 
 void AddMachineOptions(CLI::App* command, std::string* devices, bool* direct_routing) {
@@ -104,6 +105,7 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   AddMachineOptions(command, &options->devices, &options->direct_routing);
   command->add_option("--scheduling-strategy", options->scheduling_strategy,
                       "spread or binpack: for pods of the default scheduler (spread)");
+  command->add_option("--eviction-hard", options->eviction_hard, kEvictionHelp);
   command->add_option("--cluster-cidr", options->cluster_cidr,
                       "IPv4 range of pod addresses (a free 10.N.0.0/16)");
   command->add_option("--service-cidr", options->service_cidr,
@@ -163,6 +165,7 @@ void AddWorkers(CLI::App& app, Arguments& args) {
       ->check(CLI::IsMember({"linux", "process", "fake"}));
   node->add_option("--registries", options.registries, kRegistriesHelp);
   AddMachineOptions(node, &options.devices, &options.direct_routing);
+  node->add_option("--eviction-hard", options.eviction_hard, kEvictionHelp);
   node->add_option("--certificate-lifetime", options.certificate_lifetime,
                    "Of the node's certificates, which renew themselves");
   node->add_flag("--stop-pods", options.stop_pods, "Remove the pods and their network on exit");

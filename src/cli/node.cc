@@ -48,6 +48,7 @@ absl::StatusOr<WorkerOptions> WorkerOptionsOf(const NodeCommandOptions& given) {
   out.registries = given.registries;
   out.devices = given.devices;
   out.direct_routing = given.direct_routing;
+  out.eviction_hard = given.eviction_hard;
   for (const std::string& label : given.labels) {
     const size_t equals = label.find('=');
     if (equals == std::string::npos) {

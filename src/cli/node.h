@@ -19,6 +19,7 @@ struct NodeCommandOptions {
   std::string registries;
   std::string devices;
   bool direct_routing = false;
+  std::string eviction_hard = "memory.available<100Mi,nodefs.available<100Mi,pid.available<100";
   std::string certificate_lifetime = "8760h";
   bool stop_pods = false;
   bool verbose = false;

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "base/executor.h"
 #include "base/process_stream.h"
+#include "client/node_stats.h"
 
 namespace skiff::client {
 
@@ -49,6 +50,8 @@ using skiff::ProcessStarted;
 // address that its node has given it.
 enum class PortSide { kLocalhost, kAddress };
 
+using StatsCallback = std::function<void(absl::StatusOr<NodeStats>)>;
+
 class NodeApi {
  public:
   virtual ~NodeApi() = default;
@@ -73,6 +76,13 @@ class NodeApi {
   virtual void OpenPort(const std::string& pod_namespace, const std::string& pod_name,
                         uint16_t port, PortSide side, Executor* reply_on, ProcessSink sink,
                         ProcessStarted started) = 0;
+
+  // Reports the resource usage of the node and its pods. A node that stops may never answer.
+  virtual void ReadStats(Executor* reply_on, StatsCallback done) {
+    reply_on->Post([done = std::move(done)] {
+      done(absl::UnimplementedError("this node reports no resource usage"));
+    });
+  }
 };
 
 class NodeDirectory {

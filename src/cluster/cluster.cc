@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "apiserver/auth/role_authorizer.h"
 #include "apiserver/http/transport.h"
+#include "apiserver/metrics/collector.h"
 #include "apiserver/rest/server.h"
 #include "base/notification.h"
 #include "base/status.h"
@@ -39,6 +40,7 @@
 #include "cluster/objects.h"
 #include "cluster/open_streams.h"
 #include "cluster/option_checks.h"
+#include "cluster/publish_metric.h"
 #include "cluster/subscription.h"
 #include "cluster/user_client.h"
 #include "cluster/virtual_time.h"
@@ -91,6 +93,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     nodes.registries_file = options_.registries;
     nodes.devices_file = options_.devices;
     nodes.direct_routing = options_.direct_routing;
+    nodes.eviction_hard = options_.eviction_hard;
     nodes.network = network_;
     nodes.reached_at = ReachedAt();
     if (virtual_time_ != nullptr) {
@@ -99,6 +102,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       nodes.disk_bytes = int64_t{100} << 30;
     }
     SKIFF_RETURN_IF_ERROR(StartNodes(std::move(nodes)));
+    collector_->SetNodes(AllNodes());
     MakeHarness();
     SKIFF_RETURN_IF_ERROR(Listen());
     const bool settles = group_ != nullptr && virtual_time_ != nullptr;
@@ -124,6 +128,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     if (harness_ != nullptr) harness_->EndWaits();
     EndCalls(closed);
     if (control_plane_ != nullptr) control_plane_->server().CancelWebhooks();
+    if (collector_ != nullptr) collector_->Stop();
     if (all_nodes_ != nullptr) all_nodes_->Stop();
     gate_->AwaitEmpty();
     streams_.EndAll(closed);
@@ -253,6 +258,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   absl::StatusOr<std::string> Inspect() override {
     return Inside([&]() -> absl::StatusOr<std::string> { return harness_->Inspect(); });
   }
+  absl::Status PublishMetric(const PublishedMetric& metric) override {
+    return Inside([&] { return StoreMetric(metric, objects_.get(), client(), front_.get()); });
+  }
 
  private:
   class Acting;
@@ -308,6 +316,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       group.controllers_off = options_.controllers_off;
       group.network = network_;
       SKIFF_ASSIGN_OR_RETURN(group.scheduling, MakeSchedulerOptions(options_));
+      group.metrics_collector = collector_.get();
       group.plugins = std::move(plugins);
       SKIFF_ASSIGN_OR_RETURN(group.tokens, MakeTokens());
       SKIFF_ASSIGN_OR_RETURN(group_, MemberGroup::Open(std::move(group), time, sink_, &metrics_));
@@ -324,6 +333,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     plane.controllers_off = options_.controllers_off;
     plane.network = network_;
     SKIFF_ASSIGN_OR_RETURN(plane.scheduling, MakeSchedulerOptions(options_));
+    plane.metrics_collector = collector_.get();
     plane.plugins = std::move(plugins);
     SKIFF_ASSIGN_OR_RETURN(plane.tokens, MakeTokens());
     if (!authority_.key_pem.empty()) {
@@ -512,6 +522,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       }
     }
     front_ = loops_->New("skiff-front");
+    collector_ = std::make_unique<apiserver::MetricsCollector>(
+        virtual_time_ != nullptr ? front_.get() : nullptr);
     return absl::OkStatus();
   }
 
@@ -573,6 +585,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     url_ = absl::StrCat(tls ? "https://" : "http://", bound->address);
     SKIFF_ASSIGN_OR_RETURN(apiserver::FrontProxy front_proxy,
                            MakeFrontProxy(authority_, SystemClock().Now()));
+    collector_->SetFrontProxy(std::make_shared<const apiserver::FrontProxy>(front_proxy));
     api_threads_ = std::make_unique<ApiThreads>(
         tls, access_, std::make_shared<const apiserver::FrontProxy>(std::move(front_proxy)),
         AllNodes(), &metrics_);
@@ -622,6 +635,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   const ClusterOptions options_;
   const std::shared_ptr<LogSink> sink_;
   Metrics metrics_;
+  std::unique_ptr<apiserver::MetricsCollector> collector_;
   std::unique_ptr<Home> home_;
   std::string data_dir_;  // The path of `home_`, which Close() resets.
   api::ClusterNetwork network_;

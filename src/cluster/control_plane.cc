@@ -1,5 +1,6 @@
 #include "cluster/control_plane.h"
 
+#include "apiserver/metrics/metrics_api.h"
 #include "base/status.h"
 #include "cluster/await.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
@@ -48,6 +49,7 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Open(ControlPlaneOpt
       loops->NewHttpsClient());
   out->server_->SetTokens(out->options_.tokens);
   out->server_->SetNetwork(out->options_.network);
+  out->server_->SetMetricsCollector(out->options_.metrics_collector);
   if (out->options_.meet) {
     out->FollowLeadership();
     return out;
@@ -154,7 +156,9 @@ void ControlPlane::StartLoops() {
       [server = server_.get()](const auto& user, absl::string_view right) {
         return MayHaveCertificate(*server->authorizer(), user, right);
       },
-      controllers::ControllerSettings{.network = options_.network});
+      controllers::ControllerSettings{
+          .network = options_.network,
+          .query_metrics = std::bind_front(apiserver::QueryMetricsApi, server_.get())});
   scheduler_ = std::make_unique<scheduler::Scheduler>(
       server_.get(), scheduler_loop_.get(),
       /*record=*/nullptr, Logger(sink_, "scheduler"), metrics_, options_.scheduling);

@@ -38,6 +38,7 @@ struct ControlPlaneOptions {
   controllers::SignForClient sign_for_client;
   api::ClusterNetwork network;
   scheduler::SchedulerOptions scheduling;
+  apiserver::MetricsCollector* metrics_collector = nullptr;  // Outlives the control plane.
 };
 
 class ControlPlane {

@@ -78,6 +78,8 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
         "option devices: this process runs no node that could offer them; give it one (--nodes 1)");
   }
   SKIFF_ASSIGN_OR_RETURN(out->devices_, node::ReadDevicesFile(out->options_.devices_file));
+  SKIFF_ASSIGN_OR_RETURN(out->eviction_thresholds_,
+                         node::ParseEvictionThresholds(out->options_.eviction_hard));
   SKIFF_ASSIGN_OR_RETURN(out->images_, OpenImages(out->options_.home));
   SKIFF_ASSIGN_OR_RETURN(out->puller_,
                          MakePuller(out->images_.get(), out->options_.registries_file));
@@ -114,6 +116,8 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.disk_bytes = options_.disk_bytes > 0 ? options_.disk_bytes : DiskOf(options_.home);
   node.default_runtime = DefaultRuntime(options_);
   node.cluster_domain = options_.network.domain;
+  node.shares_machine = options_.count > 1;
+  node.eviction_thresholds = eviction_thresholds_;
   if (!IsReal(options_.runtime)) node.pod_cidr = SimulatedSubnet(index);
   return node;
 }

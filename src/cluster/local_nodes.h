@@ -50,6 +50,7 @@ struct LocalNodesOptions {
   std::string registries_file;
   std::string devices_file;
   bool direct_routing = false;
+  std::string eviction_hard;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
   api::ClusterNetwork network;
   std::string reached_at;  // The host part of this server's address; empty if it has none.
@@ -142,6 +143,7 @@ class LocalNodes final : public client::NodeDirectory {
 
   LocalNodesOptions options_;
   node::DeviceConfig devices_;  // The first node offers them all.
+  std::vector<node::EvictionThreshold> eviction_thresholds_;
   client::Client* client_ = nullptr;
   Loops* loops_ = nullptr;
   std::shared_ptr<LogSink> sink_;

@@ -64,6 +64,7 @@ absl::Status MemberGroup::Start(int member, bool stands) {
   options.tokens = options_.tokens;
   options.network = options_.network;
   options.scheduling = options_.scheduling;
+  options.metrics_collector = options_.metrics_collector;
   options.storage = one.disk->Open();
   options.faults = &write_faults_;
   options.meet = [this, member, stands](Loop* loop) {

@@ -29,6 +29,7 @@ struct MemberGroupOptions {
       std::make_shared<apiserver::AccountTokens>();  // As ControlPlaneOptions has it.
   api::ClusterNetwork network;
   scheduler::SchedulerOptions scheduling;
+  apiserver::MetricsCollector* metrics_collector = nullptr;
   // Longer than between machines: in virtual time nobody is kept waiting, and each tick of an idle
   // hour has to be lived through.
   absl::Duration tick = absl::Milliseconds(250);

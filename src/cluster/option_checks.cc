@@ -7,6 +7,7 @@
 #include "base/status.h"
 #include "cluster/extensions.h"
 #include "controllers/controllers.h"
+#include "node/pressure.h"
 
 namespace skiff::cluster {
 namespace {
@@ -39,6 +40,7 @@ absl::Status CheckMembers(const ClusterOptions& options) {
 }  // namespace
 
 absl::Status CheckOptions(const ClusterOptions& options) {
+  SKIFF_RETURN_IF_ERROR(node::ParseEvictionThresholds(options.eviction_hard).status());
   if (options.nodes < 0 || options.nodes > 1000) {
     return absl::InvalidArgumentError(
         absl::StrCat("option nodes: ", options.nodes, " is not from 0 to 1000"));

@@ -23,6 +23,7 @@
 
 #include "absl/types/span.h"
 #include "api/cluster_network.h"
+#include "client/metrics_query.h"
 #include "controllers/runner.h"
 
 namespace skiff::controllers {
@@ -30,6 +31,7 @@ namespace skiff::controllers {
 // Cluster options that controllers need and cannot read from API objects.
 struct ControllerSettings {
   api::ClusterNetwork network;
+  client::QueryMetrics query_metrics = nullptr;  // Null: there are no metrics.
 };
 
 // What a controller's constructor receives. Everything pointed to outlives the controller.

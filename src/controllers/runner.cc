@@ -75,6 +75,7 @@ Runner::Runner(std::string name, client::Client* client, Executor* executor, Inf
       informers_(informers),
       logger_(std::move(logger)),
       reconcile_(std::move(reconcile)),
+      metrics_(metrics),
       events_(client, executor, kManager, name_) {
   if (metrics == nullptr) return;
   const std::map<std::string, std::string> labels = {{"controller", name_}};
@@ -88,8 +89,32 @@ Runner::~Runner() { *alive_ = false; }
 
 void Runner::Enqueue(const std::string& key) {
   if (stopped_) return;
-  queue_.insert(key);
+  if (queue_.insert(key).second) CountAdded();
   Schedule();
+}
+
+void Runner::CountAdded() {
+  if (metrics_ == nullptr) return;
+  if (queue_metrics_ == nullptr) {
+    const std::map<std::string, std::string> labels = {{"name", name_}};
+    queue_metrics_ = std::make_unique<QueueMetrics>(QueueMetrics{
+        metrics_->Counter("workqueue_adds_total", "Keys added to a work queue.", labels),
+        metrics_->Counter("workqueue_retries_total", "Keys retried after a back-off.", labels),
+        metrics_->Gauge("workqueue_depth", "Keys in a work queue.", labels),
+        metrics_->Histogram("workqueue_work_duration_seconds", "Time to reconcile a key.",
+                            labels)});
+  }
+  queue_metrics_->adds.Increment();
+  queue_metrics_->depth.Set(static_cast<double>(queue_.size()));
+}
+
+Plan Runner::TimedReconcile(const std::string& key) {
+  if (queue_metrics_ == nullptr) return reconcile_(key);
+  const absl::Duration began = executor_->clock().Monotonic();
+  Plan plan = reconcile_(key);
+  queue_metrics_->work_duration.Observe(
+      absl::ToDoubleSeconds(executor_->clock().Monotonic() - began));
+  return plan;
 }
 
 Room Runner::RoomFor(const std::string& key) {
@@ -128,6 +153,7 @@ absl::Duration Runner::PauseAfter(const std::string& key, int failures) const {
 }
 
 void Runner::BackOff(const std::string& key) {
+  if (queue_metrics_ != nullptr) queue_metrics_->retries.Increment();
   const absl::Duration pause = PauseAfter(key, failures_[key]++);
   const auto known = wakes_.find(key);
   if (known == wakes_.end() || known->second.at > executor_->clock().Monotonic() + pause) {
@@ -204,7 +230,7 @@ void Runner::Process() {
     }
     if (reconciles_ != nullptr) reconciles_->Increment();
     ++count_;
-    Plan plan = reconcile_(key);
+    Plan plan = TimedReconcile(key);
     DropForbidden(&plan);
     if (!plan.writes.empty()) NotePlan(key, plan);
     WakeLater(key, plan.wake_at - executor_->clock().Now());
@@ -228,6 +254,7 @@ void Runner::Process() {
       CommitWhole(key, std::move(plan));
     }
   }
+  if (queue_metrics_ != nullptr) queue_metrics_->depth.Set(static_cast<double>(queue_.size()));
 }
 
 void Runner::NotePlan(const std::string& key, const Plan& plan) {

@@ -115,6 +115,8 @@ class Runner {
 
  private:
   void Schedule();
+  void CountAdded();
+  Plan TimedReconcile(const std::string& key);
   void Process();
   bool ViewReached(const std::string& key);
   void CommitWhole(const std::string& key, Plan plan);
@@ -147,6 +149,15 @@ class Runner {
   absl::Duration refused_pause_ = kShortestPause;
   prometheus::Counter* reconciles_ = nullptr;
   prometheus::Counter* errors_ = nullptr;
+  // The workqueue_* series of Kubernetes.
+  struct QueueMetrics {
+    prometheus::Counter& adds;
+    prometheus::Counter& retries;
+    prometheus::Gauge& depth;
+    prometheus::Histogram& work_duration;
+  };
+  Metrics* const metrics_;
+  std::unique_ptr<QueueMetrics> queue_metrics_;  // Null until the first key.
   client::EventRecorder events_;
   std::set<std::string> queue_;
   std::set<std::string> in_flight_;

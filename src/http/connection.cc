@@ -111,6 +111,7 @@ class Connection::Reply final : public ReplyBase {
 
   void Start(Response head) override {
     if (over()) return;
+    NotifyObserver(head.status);
     started_ = true;
     queued_limit_ = head.queued_bytes != 0 ? head.queued_bytes : connection_->limits_.queued_bytes;
     // HTTP/1.0 knows no chunks: the end of the connection is the end of the answer.
@@ -165,6 +166,7 @@ class Connection::Reply final : public ReplyBase {
   std::shared_ptr<Duplex> Upgrade(Response head) override {
     if (over() || connection_->in_body_) return nullptr;
     done_ = true;
+    NotifyObserver(101);
     return connection_->Upgrade(head);
   }
 

@@ -101,6 +101,7 @@ class Http2Connection::Reply final : public ReplyBase {
 
   void Start(Response head) override {
     if (over()) return;
+    NotifyObserver(head.status);
     started_ = true;
     queued_limit_ = head.queued_bytes != 0 ? head.queued_bytes : connection_->limits_.queued_bytes;
     const bool headless = request_.method == "HEAD";

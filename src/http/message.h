@@ -13,6 +13,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "base/tls.h"
 #include "http/duplex.h"
 #include "http/piece.h"
@@ -82,6 +83,13 @@ struct BodySink {
   std::function<void()> on_end;                   // That was all of it: the last call.
 };
 
+// Learns the status of an answer and how long the request has waited for it. On the server's loop.
+class AnswerObserver {
+ public:
+  virtual ~AnswerObserver() = default;
+  virtual void OnAnswer(int status, absl::Duration elapsed) = 0;
+};
+
 // One request and the way to answer it, exactly once: with Send, with Start, Writes and Finish, or
 // with Upgrade.
 // Lives as long as somebody holds it; if its connection closes first, answering does nothing.
@@ -118,6 +126,8 @@ class Exchange {
   virtual std::shared_ptr<Duplex> Upgrade(Response head) = 0;
   // Called once if the client goes away before the answer is complete.
   virtual void OnClose(std::function<void()> callback) = 0;
+  // Calls `observer` once, when the answer begins. It replaces an earlier observer.
+  virtual void Observe(const std::shared_ptr<AnswerObserver>& /*observer*/) {}
 };
 
 using Handler = std::function<void(std::shared_ptr<Exchange>)>;

@@ -20,6 +20,7 @@ class ReplyBase : public Exchange, public std::enable_shared_from_this<ReplyBase
 
   void Send(Response response) final {
     if (over()) return;
+    NotifyObserver(response.status);
     if (!WantsGzip(request_, response)) return Deliver(std::move(response));
     Gzip(executor_, std::move(response), [self = shared_from_this()](Response compressed) {
       self->Deliver(std::move(compressed));
@@ -49,6 +50,8 @@ class ReplyBase : public Exchange, public std::enable_shared_from_this<ReplyBase
 
   void OnTaken(std::function<void()> callback) final { on_taken_ = std::move(callback); }
 
+  void Observe(const std::shared_ptr<AnswerObserver>& observer) final { observer_ = observer; }
+
   bool streaming() const { return started_ && !over(); }
 
   // The client is.
@@ -72,13 +75,19 @@ class ReplyBase : public Exchange, public std::enable_shared_from_this<ReplyBase
 
  protected:
   ReplyBase(Executor* executor, Request request)
-      : request_(std::move(request)), executor_(executor) {}
+      : request_(std::move(request)),
+        executor_(executor),
+        arrived_(executor->clock().Monotonic()) {}
 
   // Sends the whole answer, unless the client has gone.
   virtual void Deliver(Response response) = 0;
   // takes_body() is true again: what came meanwhile is to be handed over, a turn later.
   virtual void ResumeBody() = 0;
 
+  void NotifyObserver(int status) {
+    if (observer_ == nullptr) return;
+    std::exchange(observer_, nullptr)->OnAnswer(status, executor_->clock().Monotonic() - arrived_);
+  }
   bool over() const { return done_ || gone_; }
   void TellGiver() {
     sink_ = nullptr;
@@ -92,6 +101,8 @@ class ReplyBase : public Exchange, public std::enable_shared_from_this<ReplyBase
 
  private:
   Executor* const executor_;
+  const absl::Duration arrived_;
+  std::shared_ptr<AnswerObserver> observer_;
   std::function<void()> on_close_;
   std::function<void()> on_taken_;
   std::shared_ptr<const BodySink> sink_;  // Until the end of the body.

@@ -61,12 +61,16 @@ bool HasNewCapacity(const corev1::NodeStatus& status) {
 }  // namespace
 
 Node::Node(NodeOptions options, client::Client* client, UvExecutor* loop, WorkPool* pool,
-           Logger logger, Metrics*)
-    : Node(std::move(options), client, loop, loop, pool, std::move(logger)) {}
+           Logger logger, Metrics* metrics)
+    : Node(std::move(options), client, loop, loop, pool, std::move(logger)) {
+  metrics_ = metrics;
+}
 
 Node::Node(NodeOptions options, client::Client* client, Executor* loop, WorkPool* pool,
-           Logger logger, Metrics*)
-    : Node(std::move(options), client, loop, nullptr, pool, std::move(logger)) {}
+           Logger logger, Metrics* metrics)
+    : Node(std::move(options), client, loop, nullptr, pool, std::move(logger)) {
+  metrics_ = metrics;
+}
 
 Node::Node(NodeOptions options, client::Client* client, Executor* loop, UvExecutor* uv_loop,
            WorkPool* pool, Logger logger)
@@ -128,6 +132,7 @@ void Node::StartOnLoop() {
   });
   node_informer_.Start();
   pods_informer_.Start();
+  CheckPressureLater();
   if (options_.memory.has_value()) {
     pressures_ = options_.memory->pressures;
     full_ = options_.memory->full;
@@ -294,6 +299,7 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
                        typed.spec().runtime_class_name(), "\""));
     }
     if (before == nullptr && !IsTerminal(typed)) {
+      if (!typed.status().has_start_time()) pod->first_seen = loop_->clock().Monotonic();
       Admit(uid, *pod);
       for (const std::string& field : UnsupportedFields(typed)) {
         Say(*pod, "Warning", "UnsupportedField", field);
@@ -581,6 +587,7 @@ void Node::WriteStatus(const std::string& uid) {
   inputs.host_ip = options_.host_ip;
   inputs.now = loop_->clock().Now();
   corev1::PodStatus status = MakeStatus(typed, inputs);
+  if (status.phase() != "Pending") RecordPodStart(*pod);
   // Fields that are set to nothing are no news: the API does not keep them.
   if (status.SerializeAsString() == typed.status().SerializeAsString() ||
       google::protobuf::util::MessageDifferencer::Equivalent(status, typed.status())) {

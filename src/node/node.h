@@ -24,6 +24,7 @@
 #include "node/handlers.h"
 #include "node/pod_plan.h"
 #include "node/pod_spec.h"
+#include "node/pressure.h"
 #include "node/prober.h"
 #include "runtime/runtime.h"
 
@@ -34,6 +35,8 @@ class ImagePuller;
 namespace skiff::node {
 
 class LocalPathDeleter;
+class StatsSampler;
+struct SampledPod;
 
 // What a node knows and its pods' objects do not say: so that another one may go on in its place.
 struct NodeMemory {
@@ -73,7 +76,9 @@ struct NodeOptions {
   // Added to the Node object's own.
   std::map<std::string, std::string> labels;
   std::map<std::string, std::string> annotations;
-  DeviceConfig devices;  // No other node on the machine may have the same units.
+  DeviceConfig devices;         // No other node on the machine may have the same units.
+  bool shares_machine = false;  // With other nodes: it then reports the usage of its pods alone.
+  std::vector<EvictionThreshold> eviction_thresholds;
 };
 
 class Node final : public client::NodeApi {
@@ -119,6 +124,7 @@ class Node final : public client::NodeApi {
   void OpenPort(const std::string& pod_namespace, const std::string& pod_name, uint16_t port,
                 client::PortSide side, Executor* reply_on, ProcessSink sink,
                 ProcessStarted started) override;
+  void ReadStats(Executor* reply_on, client::StatsCallback done) override;
 
  private:
   struct ImagePull;
@@ -139,6 +145,7 @@ class Node final : public client::NodeApi {
     bool stale_volumes = false;                    // What its volumes show has changed.
     std::map<std::string, api::ObjectPtr> tokens;  // By their references.
     Executor::TimerId wake = 0;
+    std::optional<absl::Duration> first_seen;  // By the monotonic clock, until it first runs.
     std::map<std::string, bool> ready;
     // By container, until it starts. Dropping one cancels it.
     std::map<std::string, std::shared_ptr<ImagePull>> pulls;
@@ -277,6 +284,18 @@ class Node final : public client::NodeApi {
   void MeasureDisks();
   void OnMeasured(const std::string& uid, const std::optional<std::string>& excess);
   void EndFollowers(const std::string& uid, const Pod& pod);
+  // Resource usage (node_stats.cc).
+  std::vector<SampledPod> PodsWithRunningContainers() const;
+  bool MeasuresMachine() const;
+  void RecordPodStart(Pod& pod);
+  // Node-pressure eviction (node_pressure.cc).
+  void CheckPressureLater();
+  void CheckPressure();
+  void OnShortages(const std::vector<Shortage>& shortages);
+  void UpdatePressureConditions(const std::vector<Shortage>& shortages);
+  void EvictForPressure(const std::string& uid, const Shortage& shortage);
+  void DescribePressure(const corev1::NodeStatus& before, corev1::NodeStatus* status) const;
+  bool RejectsForPressure(Pod& pod);
 
   // The pool, for work that Stop waits for: it uses runtimes, which end after the node.
   class CountedPool final : public WorkPool {
@@ -328,6 +347,11 @@ class Node final : public client::NodeApi {
   CountedPool hooks_pool_{this, CountedPool::kOneEach};
   CountedPool streams_pool_{this, /*own_threads=*/4};  // Streams that are being opened.
   std::unique_ptr<LocalPathDeleter> volume_deleter_;   // Null until the node has started.
+  std::shared_ptr<StatsSampler> sampler_;              // Null until usage is first read.
+  // By pressure condition, while it holds: the monotonic time at which its threshold was last met.
+  std::map<std::string, absl::Duration> shortage_seen_at_;
+  Metrics* metrics_ = nullptr;
+  prometheus::Histogram* pod_start_durations_ = nullptr;  // Null until a pod has started.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -12,6 +12,7 @@ void Node::Admit(const std::string& uid, Pod& pod) {
   }
   const api::ObjectPtr known = node_informer_.Get("/" + options_.name);
   if (pod.state || typed.status().has_start_time() || known == nullptr) return;
+  if (RejectsForPressure(pod)) return;
   if (!RefusalBy(known->As<corev1::Node>(), typed, OthersThan(uid))) return;
   // What is known of the node may be older than what the scheduler knew.
   pod.busy = true;

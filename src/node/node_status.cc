@@ -163,8 +163,11 @@ void Node::ReportNode(const api::ObjectPtr& current) {
 
 void Node::Describe(corev1::Node* node) const {
   const absl::Time now = loop_->clock().Now();
+  const corev1::NodeStatus before =
+      shortage_seen_at_.empty() ? corev1::NodeStatus() : node->status();
   DescribeMachine(options_, now, node);
   corev1::NodeStatus* status = node->mutable_status();
+  DescribePressure(before, status);
   for (const std::string& pressure : pressures_) {
     SetCondition(pressure.c_str(), true, "Injected", "a fault was injected", now, status);
   }

@@ -75,6 +75,7 @@ struct PodMemory {
   ResizeMemory resize;
   std::optional<std::string> eviction;  // Why it has to go, though it runs (DiskExcess).
   std::optional<Refusal> refusal;       // Of the node, when it came (RefusalBy).
+  bool evicted_for_pressure = false;    // The node, not the pod, is the cause of `eviction`.
 };
 
 // The pod asks for other images than it did: what became of the old ones says nothing of these, and

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/conditions.h"
 #include "api/containers.h"
 #include "api/time.h"
 #include "node/pod_refusal.h"
@@ -398,6 +399,10 @@ corev1::PodStatus MakeStatus(const corev1::Pod& pod, const StatusInputs& inputs)
   }
   SetPhase(pod, inputs, any_begun && all_begun, &out);
   SetConditions(pod, inputs, incomplete, any_begun, unready, &out);
+  if (inputs.memory->evicted_for_pressure) {
+    api::SetCondition("DisruptionTarget", "True", "TerminationByKubelet",
+                      inputs.memory->eviction.value_or(""), inputs.now, out.mutable_conditions());
+  }
   return out;
 }
 

@@ -228,6 +228,18 @@ class Runtime {
 
   virtual absl::StatusOr<Usage> PodUsage(const std::string& pod_uid) = 0;
 
+  // Whether the next two calls measure anything. They may come at any time.
+  virtual bool MeasuresUsage() const { return false; }
+  // Returns a running container's CPU time and working set. kNotFound: it has ended.
+  virtual absl::StatusOr<Usage> ContainerUsage(const std::string& /*pod_uid*/,
+                                               const ContainerState& /*container*/) {
+    return absl::UnimplementedError("this runtime measures no usage");
+  }
+  // Returns the number of threads in a running container.
+  virtual int64_t CountTasks(const std::string& /*pod_uid*/, const ContainerState& /*container*/) {
+    return 0;
+  }
+
   // Bytes of disk that the container's latest attempt has taken, beside its volumes and its log. 0
   // where nothing is known of that. Takes the longer the more files there are.
   virtual int64_t WrittenBytes(const std::string& /*pod_uid*/, const std::string& /*container*/) {

@@ -113,6 +113,11 @@ Replica::Replica(StoreOptions options, Executor* executor, WorkPool* pool, Logge
                                     "The version of what the log of the cluster may hold.")),
       log_gauge_(metrics->Gauge("skiff_store_log_entries", "Entries that the log holds.")),
       disk_gauge_(metrics->Gauge("skiff_store_disk_bytes", "What the store's files take on disk.")),
+      storage_size_gauge_(
+          metrics->Gauge("apiserver_storage_size_bytes", "Size of the store on disk.")),
+      commit_durations_(metrics->Histogram("etcd_request_duration_seconds",
+                                           "Time from proposing a transaction until its result.",
+                                           {{"operation", "txn"}})),
       writer_(executor, pool),
       checkpointer_(executor, pool),
       history_(executor, {options_.history_events, options_.history_time, options_.history_bytes}),
@@ -250,7 +255,12 @@ void Replica::Commit(Txn txn, CommitDone done) {
   const uint32_t crc = version == 1 ? 0 : raft::Crc32c(bytes);
   Proposal proposal;
   proposal.txn = std::move(txn);
-  proposal.done = std::move(done);
+  proposal.done = [&durations = commit_durations_, &clock = executor_->clock(),
+                   began = executor_->clock().Monotonic(),
+                   done = std::move(done)](absl::StatusOr<TxnResult> result) mutable {
+    durations.Observe(absl::ToDoubleSeconds(clock.Monotonic() - began));
+    std::move(done)(std::move(result));
+  };
   bool wake = false;
   bool closing = false;
   bool full = false;
@@ -523,6 +533,7 @@ void Replica::Publish() {
 void Replica::MeasureDisk() {
   measured_ = Now();
   if (storage_ != nullptr) disk_gauge_.Set(static_cast<double>(storage_->DiskBytes()));
+  storage_size_gauge_.Set(disk_gauge_.Value());
 }
 
 // The log goes on: in memory nobody replays it.

@@ -178,6 +178,8 @@ class Replica final : public Store {
   prometheus::Gauge& version_gauge_;
   prometheus::Gauge& log_gauge_;
   prometheus::Gauge& disk_gauge_;
+  prometheus::Gauge& storage_size_gauge_;  // The same under the name that Kubernetes uses.
+  prometheus::Histogram& commit_durations_;
 
   std::unique_ptr<raft::Storage> storage_;  // Null: in memory.
   std::unique_ptr<raft::Core> core_;

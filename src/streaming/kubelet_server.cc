@@ -41,6 +41,7 @@ class ServedStream final : public http::DuplexUser,
           absl::StrCat("node ", request.node, " does not run behind this kubelet address")));
     }
     if (request.kind == NodeRequest::Kind::kLogs) return OpenLogs(node, request);
+    if (request.kind == NodeRequest::Kind::kStats) return SendStats(node);
     ProcessSink sink;
     sink.on_output = [self](Output from, const std::string& data) {
       self->SendData(from == Output::kStderr ? FrameType::kErrorData : FrameType::kData, data);
@@ -76,6 +77,16 @@ class ServedStream final : public http::DuplexUser,
                      [self](absl::StatusOr<std::unique_ptr<client::LogStream>> stream) {
                        self->OnStarted(std::move(stream), &self->logs_);
                      });
+  }
+
+  void SendStats(client::NodeApi* node) {
+    node->ReadStats(loop_, [self = shared_from_this()](absl::StatusOr<client::NodeStats> stats) {
+      if (!stats.ok()) return self->End(stats.status());
+      if (self->released_) return;
+      self->channel_->Send(FrameType::kStarted);
+      self->channel_->Send(FrameType::kData, client::SummaryJson(*stats));
+      self->End(0);
+    });
   }
 
   template <typename Stream>

@@ -10,7 +10,7 @@ namespace skiff::streaming {
 namespace {
 
 // Indexed by NodeRequest::Kind.
-constexpr absl::string_view kRequestPaths[] = {"/logs", "/process", "/port"};
+constexpr absl::string_view kRequestPaths[] = {"/logs", "/process", "/port", "/stats"};
 
 absl::StatusOr<std::optional<int64_t>> IntegerParameter(const http::Request& request,
                                                         absl::string_view name) {
@@ -65,7 +65,7 @@ std::string RequestHead(const NodeRequest& request) {
     flag("stderr", request.process.stderr);
     flag("tty", request.process.tty);
     flag("endsWithInput", request.process.ends_with_input);
-  } else {
+  } else if (request.kind == NodeRequest::Kind::kPort) {
     add("port", request.port);
     add("side", request.side == client::PortSide::kAddress ? "address" : "localhost");
   }

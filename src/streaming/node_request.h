@@ -3,6 +3,7 @@
 //   GET /logs?node=N&namespace=NS&pod=P&container=C&follow=1…
 //   GET /process?…&command=sh&command=-c…&stdin=1&tty=1
 //   GET /port?…&port=80&side=address
+//   GET /stats?node=N
 //
 // Threads: any.
 #pragma once
@@ -16,7 +17,7 @@
 namespace skiff::streaming {
 
 struct NodeRequest {
-  enum class Kind { kLogs, kProcess, kPort };
+  enum class Kind { kLogs, kProcess, kPort, kStats };
   Kind kind = Kind::kLogs;
   std::string node;
   std::string pod_namespace;

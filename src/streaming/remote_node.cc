@@ -153,6 +153,29 @@ class RemoteNode final : public client::NodeApi {
     Call(std::move(request), reply_on, std::move(sink), std::move(started));
   }
 
+  void ReadStats(Executor* reply_on, client::StatsCallback done) override {
+    constexpr size_t kLargestSummaryBytes = 16 << 20;
+    struct Reading {
+      std::string summary;
+      std::unique_ptr<ProcessStream> stream;
+    };
+    // The call's sink owns the reading, and the call releases its sink when it ends.
+    const auto reading = std::make_shared<Reading>();
+    ProcessSink sink;
+    sink.on_output = [reading](Output, const std::string& data) {
+      if (reading->summary.size() < kLargestSummaryBytes) reading->summary += data;
+    };
+    sink.on_end = [reading, done](const absl::StatusOr<int>& end) {
+      reading->stream.reset();
+      done(end.ok() ? client::ParseSummary(reading->summary) : end.status());
+    };
+    Call(RequestFor(NodeRequest::Kind::kStats, "", ""), reply_on, std::move(sink),
+         ProcessStarted([reading, done](absl::StatusOr<std::unique_ptr<ProcessStream>> stream) {
+           if (!stream.ok()) return done(stream.status());
+           reading->stream = *std::move(stream);
+         }));
+  }
+
  private:
   NodeRequest RequestFor(NodeRequest::Kind kind, const std::string& pod_namespace,
                          const std::string& pod_name) const {

@@ -14,6 +14,7 @@ TEST(NullOptionsAndHandlesAreIgnored) {
   skiff_options_set_registries(NULL, "x");
   skiff_options_set_devices(NULL, "x");
   skiff_options_set_direct_routing(NULL, 1);
+  skiff_options_set_eviction_hard(NULL, "none");
   skiff_options_set_cluster_domain(NULL, "x");
   skiff_options_set_disable(NULL, "x");
   skiff_options_set_load_balancer_pool(NULL, "x");
@@ -57,6 +58,7 @@ TEST(ANullClusterIsInvalid) {
   skiff_watch* watch = NULL;
   skiff_log_stream* stream = NULL;
   FAILS(SKIFF_INVALID, "`cluster`", skiff_image_load(NULL, "x", &out, &error));
+  FAILS(SKIFF_INVALID, "`cluster`", skiff_metric_publish(NULL, "x", 1, NULL, NULL, NULL, &error));
   FAILS(SKIFF_INVALID, "`cluster`", skiff_apply(NULL, "x", NULL, &out, &error));
   FAILS(SKIFF_INVALID, "`cluster`", skiff_create(NULL, "x", NULL, &out, &error));
   FAILS(SKIFF_INVALID, "`cluster`", skiff_get(NULL, "x", NULL, "x", &out, &error));
@@ -88,6 +90,7 @@ TEST(EveryOtherNullIsInvalidByName) {
   skiff_log_stream* stream = NULL;
   skiff_event_type type = SKIFF_ADDED;
   FAILS(SKIFF_INVALID, "`path`", skiff_image_load(c, NULL, &out, &error));
+  FAILS(SKIFF_INVALID, "`name`", skiff_metric_publish(c, NULL, 1, NULL, NULL, NULL, &error));
   FAILS(SKIFF_INVALID, "`manifest`", skiff_apply(c, NULL, NULL, &out, &error));
   FAILS(SKIFF_INVALID, "`manifest`", skiff_create(c, NULL, NULL, &out, &error));
   FAILS(SKIFF_INVALID, "`kind`", skiff_get(c, NULL, NULL, "x", &out, &error));
@@ -141,6 +144,10 @@ TEST(TextThatIsNotUtf8IsInvalid) {
   FAILS(SKIFF_INVALID, "`name_space`", skiff_watch_open(c, "cm", kBad, NULL, NULL, &watch, &error));
   FAILS(SKIFF_INVALID, "`pod`", skiff_logs(c, NULL, kBad, NULL, 0, &out, NULL, &error));
   FAILS(SKIFF_NOT_FOUND, "??", skiff_image_load(c, kBad, &out, &error));
+  FAILS(SKIFF_INVALID, "`name`", skiff_metric_publish(c, kBad, 1, NULL, NULL, NULL, &error));
+  FAILS(SKIFF_INVALID, "`name_space`", skiff_metric_publish(c, "x", 1, kBad, NULL, NULL, &error));
+  FAILS(SKIFF_INVALID, "`labels`", skiff_metric_publish(c, "x", 1, NULL, kBad, NULL, &error));
+  FAILS(SKIFF_INVALID, "`object`", skiff_metric_publish(c, "x", 1, NULL, NULL, kBad, &error));
   OK(skiff_cluster_close(&c, 1, &error));
 }
 

@@ -272,6 +272,11 @@ class Cluster(Client):
     async def load_image(self, path: str | os.PathLike[str]) -> builtins.list[str]:
         return await self._io.call(self.sync.load_image, path)
 
+    async def publish_metric(self, name: str, value: float, namespace: str = "default",
+                             labels: Mapping[str, str] | None = None,
+                             object: str | None = None) -> None:
+        await self._io.call(self.sync.publish_metric, name, value, namespace, labels, object)
+
     async def advance(self, seconds: float) -> None:
         await self._io.call(self.sync.advance, seconds)
 

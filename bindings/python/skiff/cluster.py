@@ -6,7 +6,7 @@ import json
 import os
 import warnings
 import weakref
-from typing import Any, Iterable, List
+from typing import Any, Iterable, List, Mapping
 
 from . import errors, extend, scheduling
 from ._arguments import number as _number
@@ -69,6 +69,7 @@ class Cluster(Members, Embedded):
 
     schedulers: the program's own (see scheduling).  scheduling_strategy: "spread" or "binpack".
     devices: a YAML file of extended resources and their device files, which the first node offers.
+    eviction_hard: node-pressure thresholds, as in "memory.available<100Mi"; None: no eviction.
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
 
     Any thread may call, any number at once; the interpreter's lock is not held meanwhile, and waits
@@ -90,7 +91,7 @@ class Cluster(Members, Embedded):
                  devices: str | os.PathLike[str] | None = None, direct_routing: bool = False,
                  disable: str | Iterable[str] = (), load_balancer_pool: str | None = None,
                  schedulers: Iterable[scheduling.Scheduler] = (),
-                 scheduling_strategy: str | None = None):
+                 scheduling_strategy: str | None = None, eviction_hard: str | None = None):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -121,6 +122,7 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_devices(
                 options, _text(None if devices is None else os.fsencode(devices)))
             lib.skiff_options_set_direct_routing(options, int(direct_routing))
+            lib.skiff_options_set_eviction_hard(options, _text(eviction_hard))
             set_member(options, member)
             set_options(options, clock, seed, permute_order, controllers_off, members)
             callbacks = extend.add(options, controllers, admission, runtimes)
@@ -170,6 +172,13 @@ class Cluster(Members, Embedded):
     def load_image(self, path: str | os.PathLike[str]) -> List[str]:
         """Loads an OCI layout or `docker save` archive; the names its images have now."""
         return self._ask(lib.skiff_image_load, _text(os.fsencode(path)))
+
+    def publish_metric(self, name: str, value: float, namespace: str = "default",
+                       labels: Mapping[str, str] | None = None, object: str | None = None) -> None:
+        """Sets the current value of an External metric, or with object="KIND/NAME" of an Object or
+        Pods metric. HorizontalPodAutoscalers that use it act at once."""
+        self._call(lib.skiff_metric_publish, _text(name), ctypes.c_double(value), _text(namespace),
+                   _text(json.dumps(dict(labels or {}))), _text(object))
 
     def as_user(self, name: str, groups: Iterable[str] = ()) -> UserObjects:
         """Its objects as that user reaches them; ForbiddenError: what they may not do. The groups

@@ -5,6 +5,8 @@
 #include "apiserver/http/api_handler.h"
 #include "apiserver/http/proxy_session.h"
 #include "apiserver/http/request_info.h"
+#include "apiserver/metrics/metrics_api.h"
+#include "apiserver/metrics/metrics_routes.h"
 #include "http/tcp_stream.h"
 
 namespace skiff::apiserver::http {
@@ -24,7 +26,10 @@ bool TakesLong(const RequestInfo& info) {
 void ApiHandler::AnswerElsewhere(const ExchangePtr& exchange, absl::string_view group,
                                  absl::string_view version, const User& user) {
   const AggregatedApi* const api = WhatIsServed().Elsewhere(group, version);
-  if (api == nullptr) return SendNothingThere(*exchange, group);
+  if (api == nullptr || api == &BuiltInResourceMetrics()) {
+    if (ServesMetrics(*server_) && ServeMetricsApi(exchange, server_, loop_)) return;
+    return SendNothingThere(*exchange, group);
+  }
   const auto address = AddressOf(api->service, *server_->snapshot(), loop_->rng().Next());
   if (!api->available || !address.ok()) return SendText(*exchange, 503, "service unavailable\n");
   ProxyPlace place;

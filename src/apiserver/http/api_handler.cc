@@ -17,6 +17,7 @@
 #include "apiserver/http/member_list.h"
 #include "apiserver/http/options.h"
 #include "apiserver/http/table.h"
+#include "apiserver/metrics/metrics_api.h"
 #include "apiserver/rest/selection.h"
 #include "base/status.h"
 
@@ -55,14 +56,6 @@ constexpr char kPaths[] =
 bool IsApi(absl::string_view path) {
   return path == "/api" || path == "/apis" || absl::StartsWith(path, "/api/") ||
          absl::StartsWith(path, "/apis/");
-}
-
-// The methods that clients use; others share a label, so that nobody can grow the registry at will.
-absl::string_view MethodLabel(absl::string_view method) {
-  for (const absl::string_view known : {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}) {
-    if (method == known) return known;
-  }
-  return "other";
 }
 
 // Of this server the tokens of service accounts are good, too, and the roles.
@@ -151,8 +144,8 @@ void ApiHandler::SetAddress(std::string address) {
 
 void ApiHandler::Handle(std::shared_ptr<Exchange> exchange) {
   const Request& request = exchange->request();
-  CountRequest(request.method);
   const RequestInfo info = InfoOf(request);
+  request_metrics_.Track(*exchange, info, nullptr);
   const auto user = access_->Admit(*exchange, info);
   if (!absl::IsUnauthenticated(user.status()) || request.Header("authorization").empty()) {
     return Serve(exchange, info, user);
@@ -195,6 +188,7 @@ void ApiHandler::Serve(const ExchangePtr& exchange, const RequestInfo& info,
 void ApiHandler::Route(const ExchangePtr& exchange, const RequestInfo& info, UserPtr user) {
   auto target = TargetOf(info, user);
   if (!target.ok()) return AnswerElsewhere(exchange, info.group, info.version, *user);
+  request_metrics_.Track(*exchange, info, target->resource);
   if (const auto timeout = ReadTimeout(exchange->request());
       timeout.ok() && *timeout > absl::ZeroDuration()) {
     target->until = loop_->clock().Monotonic() + *timeout;
@@ -215,17 +209,6 @@ void ApiHandler::SendNothingThere(Exchange& exchange, absl::string_view group) {
   SendError(exchange, NoSuchPath());
 }
 
-void ApiHandler::CountRequest(absl::string_view method) {
-  const absl::string_view label = MethodLabel(method);
-  auto it = requests_.find(label);
-  if (it == requests_.end()) {
-    prometheus::Counter& counter = metrics_->Counter(
-        "apiserver_request_total", "Requests by method.", {{"method", std::string(label)}});
-    it = requests_.emplace(std::string(label), &counter).first;
-  }
-  it->second->Increment();
-}
-
 // Health, version, metrics, schema: what is not about objects.
 bool ApiHandler::HandleMeta(const ExchangePtr& exchange, const User& user) {
   const Request& request = exchange->request();
@@ -238,6 +221,7 @@ bool ApiHandler::HandleMeta(const ExchangePtr& exchange, const User& user) {
   } else if (path == "/version" || path == "/version/") {
     SendJson(*exchange, 200, VersionJson());
   } else if (path == "/metrics") {
+    CountStoredObjects(server_, metrics_);
     exchange->Send(Response::Text(200, metrics_->Text(), "text/plain; version=0.0.4"));
   } else if (path == "/metrics/slis") {
     SendHealthMetrics(exchange, server_, loop_);
@@ -323,7 +307,9 @@ const Discovery& ApiHandler::WhatIsServed() {
   std::shared_ptr<const AggregatedApis> aggregated = server_->aggregated();
   if (discovery_ == nullptr || discovery_->custom() != custom ||
       discovery_->aggregated() != aggregated) {
-    discovery_ = std::make_unique<Discovery>(std::move(custom), std::move(aggregated));
+    discovery_ =
+        std::make_unique<Discovery>(std::move(custom), std::move(aggregated),
+                                    ServesMetrics(*server_) ? &BuiltInResourceMetrics() : nullptr);
     documents_.clear();
   }
   return *discovery_;

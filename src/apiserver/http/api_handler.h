@@ -17,6 +17,7 @@
 #include "apiserver/http/negotiate.h"
 #include "apiserver/http/request_info.h"
 #include "apiserver/http/transport.h"
+#include "apiserver/metrics/request_metrics.h"
 #include "apiserver/openapi/openapi.h"
 #include "apiserver/rest/server.h"
 #include "base/metrics.h"
@@ -57,7 +58,6 @@ class ApiHandler {
   };
   using ExchangePtr = std::shared_ptr<Exchange>;
 
-  void CountRequest(absl::string_view method);
   void Serve(const ExchangePtr& exchange, const RequestInfo& info,
              const absl::StatusOr<UserPtr>& user);
   bool HandleMeta(const ExchangePtr& exchange, const User& user);
@@ -124,7 +124,7 @@ class ApiHandler {
   std::string address_;
   std::unique_ptr<const Discovery> discovery_;
   std::map<std::string, Document> documents_;  // By path and version; there are few.
-  std::map<std::string, prometheus::Counter*, std::less<>> requests_;  // By method's label.
+  RequestMetrics request_metrics_{metrics_};
   // Answers that come after this object is gone find it so.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   const std::shared_ptr<const std::function<void(Executor::Task)>> next_stage_;

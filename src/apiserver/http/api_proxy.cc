@@ -18,6 +18,7 @@
 #include "apiserver/http/api_handler.h"
 #include "apiserver/http/pod_host.h"
 #include "apiserver/http/proxy_session.h"
+#include "apiserver/metrics/metrics_routes.h"
 #include "base/status.h"
 
 namespace skiff::apiserver::http {
@@ -199,6 +200,10 @@ void ApiHandler::AskNode(const ExchangePtr& exchange, const Target& target, cons
                      api::ServiceUnavailable(absl::StrCat("node ", name, " cannot be reached")));
   }
   if (path == "/healthz") return SendText(*exchange, 200, "ok");
+  if (server_->metrics_collector() != nullptr &&
+      ServeNodeStats(exchange, server_, loop_, name, path)) {
+    return;
+  }
   const absl::string_view list = absl::StripSuffix(path, "/");
   if (list != "/pods" && list != "/runningpods") {
     return SendText(*exchange, 404, "404 page not found\n");

@@ -127,7 +127,8 @@ std::string ApiVersionsJson(absl::string_view server_address) {
 }
 
 Discovery::Discovery(std::vector<CustomDefinitionPtr> custom,
-                     std::shared_ptr<const AggregatedApis> aggregated)
+                     std::shared_ptr<const AggregatedApis> aggregated,
+                     const AggregatedApi* fallback)
     : custom_(std::move(custom)), aggregated_(std::move(aggregated)) {
   const auto add = [this](const api::ResourceInfo& resource) {
     VersionOf(resource.group, resource.version)->resources.push_back(&resource);
@@ -151,6 +152,9 @@ Discovery::Discovery(std::vector<CustomDefinitionPtr> custom,
       Version* const version = VersionOf(api->group, api->version);
       if (version->resources.empty()) version->elsewhere = api.get();
     }
+  }
+  if (fallback != nullptr && Find(fallback->group, fallback->version) == nullptr) {
+    VersionOf(fallback->group, fallback->version)->elsewhere = fallback;
   }
   std::stable_sort(groups_.begin(), groups_.end(), [](const Group& a, const Group& b) {
     return api::GroupPriority(a.name) > api::GroupPriority(b.name);

@@ -19,9 +19,10 @@ std::string VersionJson();                                      // GET /version
 // Threads: any; immutable.
 class Discovery {
  public:
-  // `aggregated`: null for none.
+  // `aggregated`: null for none. `fallback` is listed like those unless its version is taken.
   explicit Discovery(std::vector<CustomDefinitionPtr> custom,
-                     std::shared_ptr<const AggregatedApis> aggregated = nullptr);
+                     std::shared_ptr<const AggregatedApis> aggregated = nullptr,
+                     const AggregatedApi* fallback = nullptr);
 
   const std::vector<CustomDefinitionPtr>& custom() const { return custom_; }
   const std::shared_ptr<const AggregatedApis>& aggregated() const { return aggregated_; }

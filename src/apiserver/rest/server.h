@@ -35,6 +35,8 @@
 
 namespace skiff::apiserver {
 
+class MetricsCollector;
+
 enum class PatchType { kJson, kMerge, kStrategic, kApply };
 
 // What to do with fields that the schema does not have: Kubernetes' fieldValidation.
@@ -261,6 +263,12 @@ class Server final : public client::Client {
   void SetNetwork(api::ClusterNetwork network) { network_ = std::move(network); }
   const api::ClusterNetwork& network() const { return network_; }
 
+  // The source of the metrics APIs; it outlives the server's requests. Null: they are not served.
+  // Call before any request.
+  void SetMetricsCollector(MetricsCollector* collector) { metrics_collector_ = collector; }
+  MetricsCollector* metrics_collector() const { return metrics_collector_; }
+  absl::Time Now() const { return clock_->Now(); }
+
   // Who signs the tokens of service accounts; until then one with a key of its own, whom no other
   // server knows.
   void SetTokens(std::shared_ptr<const AccountTokens> tokens) { tokens_.store(std::move(tokens)); }
@@ -345,6 +353,7 @@ class Server final : public client::Client {
   const AdmissionPlugins plugins_;
   const CustomCatalogue catalogue_;
   api::ClusterNetwork network_;
+  MetricsCollector* metrics_collector_ = nullptr;
   SharedSlot<Authorizer> authorizer_;
   SharedSlot<AccountTokens> tokens_;
   SharedSlot<AggregatedApis> aggregated_;

@@ -46,6 +46,7 @@ absl::Status CheckWorkerOptions(const WorkerOptions& options) {
         "that `ip address` shows, or leave it out to use the one that reaches the server"));
   }
   SKIFF_RETURN_IF_ERROR(node::ReadRegistriesFile(options.registries).status());
+  SKIFF_RETURN_IF_ERROR(node::ParseEvictionThresholds(options.eviction_hard).status());
   return node::ReadDevicesFile(options.devices).status();
 }
 
@@ -163,6 +164,7 @@ class JoinedWorker final : public Worker {
     node.registries_file = options_.registries;
     node.devices_file = options_.devices;
     node.direct_routing = options_.direct_routing;
+    node.eviction_hard = options_.eviction_hard;
     node.cluster_images = [this](const ImageReference& image, runtime::ImageStore* store,
                                  http::Cancellation* cancellation) {
       return FetchImageFromServers(link_->image_servers(), image, store, cancellation);

@@ -66,6 +66,8 @@ class Cgroups {
   // How often the OOM killer struck in the group.
   int64_t OomKills(const std::string& group) const;
   absl::StatusOr<Usage> ReadUsage(const std::string& group) const;
+  // Returns memory use without inactive file pages, or nothing without a memory controller.
+  std::optional<int64_t> WorkingSetBytes(const std::string& group) const;
 
   bool pure_v2() const { return v1_.empty(); }
   // Controllers that can limit something here: cpu, memory, pids.

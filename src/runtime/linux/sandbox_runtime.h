@@ -65,6 +65,10 @@ class SandboxRuntime final : public Runtime {
   absl::Status ReopenLog(const std::string& pod_uid, const std::string& container) override;
   absl::StatusOr<PodState> State(const std::string& pod_uid) override;
   absl::StatusOr<Usage> PodUsage(const std::string& pod_uid) override;
+  bool MeasuresUsage() const override { return true; }
+  absl::StatusOr<Usage> ContainerUsage(const std::string& pod_uid,
+                                       const ContainerState& container) override;
+  int64_t CountTasks(const std::string& pod_uid, const ContainerState& container) override;
   int64_t WrittenBytes(const std::string& pod_uid, const std::string& container) override;
   absl::StatusOr<ExecResult> Exec(const std::string& pod_uid, const std::string& container,
                                   const std::vector<std::string>& argv,

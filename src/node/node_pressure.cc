@@ -1,0 +1,175 @@
+// Node's reaction to a shortage of memory, disk or PIDs: conditions, and one eviction at a time
+// (pressure.h). The node controller turns the conditions into taints.
+#include "absl/strings/str_cat.h"
+#include "api/conditions.h"
+#include "node/eviction.h"
+#include "node/host_usage.h"
+#include "node/node.h"
+#include "node/stats_sampler.h"
+
+namespace skiff::node {
+namespace {
+
+constexpr absl::Duration kPressureCheckPeriod = absl::Seconds(2);
+// A condition outlasts its cause by this long, so that it does not oscillate.
+constexpr absl::Duration kPressureTransitionPeriod = absl::Minutes(5);
+
+struct PressureReport {
+  const char* condition;
+  const char* reason;
+  const char* message;
+  const char* event;
+};
+constexpr PressureReport kPressureReports[] = {
+    {"MemoryPressure", "KubeletHasInsufficientMemory", "kubelet has insufficient memory available",
+     "NodeHasInsufficientMemory"},
+    {"DiskPressure", "KubeletHasDiskPressure", "kubelet has disk pressure", "NodeHasDiskPressure"},
+    {"PIDPressure", "KubeletHasInsufficientPID", "kubelet has insufficient PID available",
+     "NodeHasInsufficientPID"},
+};
+
+// Inode use is not measured, so disk use stands in for it.
+int64_t UsageOfScarce(PressureSignal signal, const SampledPod& pod, const PodPlaces& places) {
+  const std::string& uid = pod.object->meta().uid();
+  int64_t sum = 0;
+  if (signal == PressureSignal::kDisk || signal == PressureSignal::kInodes) {
+    if (places.volumes_dir.empty()) return 0;
+    const DiskUse use = MeasureDisk(pod.object->As<corev1::Pod>(), places, pod.runtime);
+    for (const auto* part : {&use.containers, &use.volumes}) {
+      for (const auto& [name, bytes] : *part) sum += bytes;
+    }
+    return sum;
+  }
+  for (const runtime::ContainerState& container : pod.state.containers) {
+    if (container.phase != runtime::ContainerPhase::kRunning) continue;
+    if (signal == PressureSignal::kPids) {
+      sum += pod.runtime->CountTasks(uid, container);
+    } else if (pod.runtime->MeasuresUsage()) {
+      sum += pod.runtime->ContainerUsage(uid, container).value_or(runtime::Usage()).memory_bytes;
+    } else {
+      sum += SimulatedUsage(*pod.object, container.name).memory_bytes;
+    }
+  }
+  return sum;
+}
+
+}  // namespace
+
+void Node::CheckPressureLater() {
+  if (options_.eviction_thresholds.empty()) return;
+  loop_->PostAfter(kPressureCheckPeriod, [this, alive = alive_] {
+    if (*alive && running_) CheckPressure();
+  });
+}
+
+void Node::CheckPressure() {
+  if (!MeasuresMachine()) {
+    client::NodeStats stats;
+    stats.memory_bytes = {options_.memory_bytes, options_.memory_bytes};
+    for (const SampledPod& pod : PodsWithRunningContainers()) {
+      const int64_t used = UsageOfScarce(PressureSignal::kMemory, pod, {});
+      stats.memory_bytes->available = std::max<int64_t>(0, stats.memory_bytes->available - used);
+    }
+    return OnShortages(FindShortages(options_.eviction_thresholds, stats));
+  }
+  pool_.Run([this, alive = alive_] {
+    client::NodeStats stats;
+    ReadHostUsage(options_.state_dir, &stats);
+    loop_->Post([this, alive, shortages = FindShortages(options_.eviction_thresholds, stats)] {
+      if (*alive && running_) OnShortages(shortages);
+    });
+  });
+}
+
+void Node::OnShortages(const std::vector<Shortage>& shortages) {
+  UpdatePressureConditions(shortages);
+  // What an evicted pod holds is free only after it has been released.
+  const bool evicting = std::any_of(pods_.begin(), pods_.end(), [](const auto& entry) {
+    const Pod& pod = *entry.second;
+    return pod.memory.eviction && !pod.memory.released && !pod.removed && pod.state &&
+           pod.state->alive;
+  });
+  std::vector<std::pair<SampledPod, PodPlaces>> pods;
+  if (!shortages.empty() && !evicting) {
+    for (const SampledPod& pod : PodsWithRunningContainers()) {
+      const std::string& uid = pod.object->meta().uid();
+      pods.emplace_back(pod, PlacesOf(uid, *Find(uid)));
+    }
+  }
+  if (pods.empty()) return CheckPressureLater();
+  // Measuring disk use may take long, so it gets a thread of its own.
+  hooks_pool_.Run([this, alive = alive_, shortage = shortages.front(), pods = std::move(pods)] {
+    std::vector<EvictionCandidate> candidates;
+    candidates.reserve(pods.size());
+    for (const auto& [pod, places] : pods) {
+      candidates.push_back({pod.object, UsageOfScarce(shortage.signal, pod, places)});
+    }
+    loop_->Post(
+        [this, alive, shortage, ranked = RankForEviction(shortage.signal, std::move(candidates))] {
+          if (!*alive || !running_) return;
+          if (!ranked.empty()) EvictForPressure(ranked.front().pod->meta().uid(), shortage);
+          CheckPressureLater();
+        });
+  });
+}
+
+void Node::EvictForPressure(const std::string& uid, const Shortage& shortage) {
+  const PodPtr pod = Find(uid);
+  if (pod == nullptr || pod->object == nullptr || !AnyRunning(pod->state)) return;
+  if (const api::ObjectPtr node = node_informer_.Get("/" + options_.name)) {
+    events_.Record(*node, "Warning", "EvictionThresholdMet",
+                   absl::StrCat("Attempting to reclaim ", shortage.Resource()));
+  }
+  pod->memory.eviction = shortage.EvictionMessage();
+  pod->memory.evicted_for_pressure = true;
+  Say(*pod, "Warning", "Evicted", *pod->memory.eviction);
+  Sync(uid);
+}
+
+void Node::UpdatePressureConditions(const std::vector<Shortage>& shortages) {
+  const absl::Duration now = loop_->clock().Monotonic();
+  const api::ObjectPtr node = node_informer_.Get("/" + options_.name);
+  bool changed = false;
+  for (const PressureReport& report : kPressureReports) {
+    const bool met = std::any_of(shortages.begin(), shortages.end(), [&](const Shortage& shortage) {
+      return absl::string_view(shortage.Condition()) == report.condition;
+    });
+    const auto known = shortage_seen_at_.find(report.condition);
+    if (met && known == shortage_seen_at_.end()) {
+      changed = true;
+      if (node != nullptr) events_.Record(*node, "Normal", report.event, report.message);
+    }
+    if (met) {
+      shortage_seen_at_[report.condition] = now;
+    } else if (known != shortage_seen_at_.end() &&
+               now - known->second >= kPressureTransitionPeriod) {
+      changed = true;
+      shortage_seen_at_.erase(known);
+    }
+  }
+  if (changed) ReportAgain();
+}
+
+// `before` holds the conditions that the Node had, whose transition times are kept.
+void Node::DescribePressure(const corev1::NodeStatus& before, corev1::NodeStatus* status) const {
+  for (const PressureReport& report : kPressureReports) {
+    if (!shortage_seen_at_.contains(report.condition)) continue;
+    auto* condition = api::SetCondition(report.condition, "True", report.reason, report.message,
+                                        loop_->clock().Now(), status->mutable_conditions());
+    const auto* earlier = api::FindCondition(before.conditions(), report.condition);
+    if (earlier == nullptr || earlier->status() != "True") continue;
+    *condition->mutable_last_transition_time() = earlier->last_transition_time();
+  }
+}
+
+bool Node::RejectsForPressure(Pod& pod) {
+  for (const auto& [condition, seen_at] : shortage_seen_at_) {
+    if (IsAdmittedUnder(condition, pod.object->As<corev1::Pod>())) continue;
+    pod.memory.refusal = {"Evicted", absl::StrCat("The node had condition: [", condition, "]. ")};
+    Say(pod, "Warning", "Evicted", pod.memory.refusal->message);
+    return true;
+  }
+  return false;
+}
+
+}  // namespace skiff::node
