@@ -1,6 +1,7 @@
 // The registration table of controllers. See controller.h.
 #include <vector>
 
+#include "controllers/autoscaling/autoscaler_controller.h"
 #include "controllers/balancer/load_balancer.h"
 #include "controllers/controller.h"
 #include "controllers/node/node_ipam.h"
@@ -12,6 +13,7 @@ absl::Span<const ControllerRow> ControllerTable() {
   // A row is {"greeter-controller", MakeGreeter}. Keep the rows sorted by name.
   static const auto* const kRows = new std::vector<ControllerRow>{
       {"ephemeral-volume-controller", MakeEphemeralVolumeController},
+      {"horizontal-pod-autoscaler", MakeHorizontalPodAutoscaler},
       {"local-path-provisioner", MakeLocalPathProvisioner},
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
       {"node-ipam-controller", MakeNodeIpamController},
