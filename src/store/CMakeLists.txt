@@ -1,1 +1,1 @@
-skiff_room(store DEPS skiff_raft skiff_api PkgConfig::rocksdb)
+skiff_room(store DIRS etcd DEPS skiff_raft skiff_api skiff_http PkgConfig::rocksdb)

@@ -11,7 +11,8 @@
 
 namespace skiff::store {
 
-absl::StatusOr<raft::Persistent> LoadCheckpoint(raft::Storage* storage, StateMachine* machine) {
+absl::StatusOr<raft::Persistent> LoadCheckpoint(raft::Storage* storage, StateMachine* machine,
+                                                const SecretKeys& keys) {
   SKIFF_ASSIGN_OR_RETURN(raft::Persistent persistent, storage->Load());
   uint64_t revision = machine->revision();
   if (!persistent.checkpoint.note.empty() &&
@@ -23,7 +24,7 @@ absl::StatusOr<raft::Persistent> LoadCheckpoint(raft::Storage* storage, StateMac
   std::vector<std::pair<std::string, api::ObjectPtr>> objects;
   SKIFF_RETURN_IF_ERROR(
       storage->ReadRows([&](absl::string_view key, absl::string_view value) -> absl::Status {
-        SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, DecodeRow(key, value));
+        SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, DecodeRow(key, value, keys));
         objects.emplace_back(std::string(key), std::move(object));
         return absl::OkStatus();
       }));
@@ -32,7 +33,7 @@ absl::StatusOr<raft::Persistent> LoadCheckpoint(raft::Storage* storage, StateMac
 }
 
 absl::Status ReplayLog(const raft::Persistent& persistent, const raft::Storage& storage,
-                       StateMachine* machine) {
+                       StateMachine* machine, const SecretKeys& keys) {
   const raft::Index first = persistent.checkpoint.index + 1;
   const raft::Index last = persistent.checkpoint.index + persistent.log.size();
   if (first > last) return absl::OkStatus();
@@ -42,7 +43,7 @@ absl::Status ReplayLog(const raft::Persistent& persistent, const raft::Storage& 
     EntryOrigin origin;
     absl::string_view bytes;
     SKIFF_RETURN_IF_ERROR(DecodeOrigin(entry.data, &origin, &bytes));
-    SKIFF_ASSIGN_OR_RETURN(Txn txn, DecodeTxn(bytes));
+    SKIFF_ASSIGN_OR_RETURN(Txn txn, DecodeTxn(bytes, keys));
     machine->Apply(std::move(txn), &ignored);
     ignored.clear();
     return absl::OkStatus();

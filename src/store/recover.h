@@ -9,10 +9,11 @@
 namespace skiff::store {
 
 // Brings `machine` to the checkpoint of `storage`; what a Core starts from. Blocks. kDataLoss.
-absl::StatusOr<raft::Persistent> LoadCheckpoint(raft::Storage* storage, StateMachine* machine);
+absl::StatusOr<raft::Persistent> LoadCheckpoint(raft::Storage* storage, StateMachine* machine,
+                                                const SecretKeys& keys);
 
 // Applies what the log holds since, committed or not: what one member knows at most. Blocks.
 absl::Status ReplayLog(const raft::Persistent& persistent, const raft::Storage& storage,
-                       StateMachine* machine);
+                       StateMachine* machine, const SecretKeys& keys);
 
 }  // namespace skiff::store

@@ -13,6 +13,7 @@
 #include "raft/rocksdb_storage.h"
 #include "store/member_note.h"
 #include "store/recover.h"
+#include "store/reencrypt.h"
 #include "store/txn_codec.h"
 
 namespace skiff::store {
@@ -154,10 +155,11 @@ absl::Status Replica::Recover() {
     raft::RocksdbStorage::Format1 format1;
     format1.member = options_.membership->id;
     format1.convert = [](std::string data) { return EncodeOrigin({}, 1, 0) + data; };
-    SKIFF_ASSIGN_OR_RETURN(storage_, raft::RocksdbStorage::Open(options_.data_dir, format1));
+    SKIFF_ASSIGN_OR_RETURN(storage_,
+                           OpenEncryptedStorage(options_.data_dir, format1, options_.keys));
   }
   if (storage_ != nullptr) {
-    SKIFF_ASSIGN_OR_RETURN(persistent, LoadCheckpoint(storage_.get(), &machine_));
+    SKIFF_ASSIGN_OR_RETURN(persistent, LoadCheckpoint(storage_.get(), &machine_, options_.keys));
   }
   return Begin(std::move(persistent));
 }
@@ -251,7 +253,8 @@ void Replica::Commit(Txn txn, CommitDone done) {
     return;
   }
   // On the caller's thread. Where nobody will read it the entry only takes its place in the log.
-  std::string bytes = storage_ == nullptr && transport_ == nullptr ? "" : EncodeTxn(txn);
+  std::string bytes =
+      storage_ == nullptr && transport_ == nullptr ? "" : EncodeTxn(txn, options_.keys);
   const uint32_t crc = version == 1 ? 0 : raft::Crc32c(bytes);
   Proposal proposal;
   proposal.txn = std::move(txn);
@@ -493,7 +496,7 @@ absl::Status Replica::Apply(const raft::Entry& entry, Answers* answers) {
     if (own) {
       txn = std::move(own->txn);
     } else {
-      SKIFF_ASSIGN_OR_RETURN(txn, DecodeTxn(bytes));
+      SKIFF_ASSIGN_OR_RETURN(txn, DecodeTxn(bytes, options_.keys));
     }
     const uint64_t before = machine_.revision();
     TxnResult result = machine_.Apply(std::move(txn), &events_);

@@ -66,8 +66,9 @@ void Replica::StartCheckpoint() {
         std::vector<raft::Row> rows;
         rows.reserve(pending->rows.size());
         for (const auto& [key, object] : pending->rows) {
-          rows.push_back(
-              {key, object == nullptr ? std::nullopt : std::optional(EncodeRow(*object))});
+          rows.push_back({key, object == nullptr
+                                   ? std::nullopt
+                                   : std::optional(EncodeRow(key, *object, options_.keys))});
         }
         return storage_->WriteCheckpoint(pending->checkpoint, rows);
       },

@@ -526,7 +526,7 @@ void Replica::StartSnapshot(raft::MemberId to, raft::Index at_least) {
 void Replica::PumpSnapshot(raft::MemberId to) {
   SnapshotSender& sender = senders_.at(to);
   while (transport_->BulkRoom(to) >= kChunkRoom) {
-    std::optional<std::string> chunk = sender.Next();
+    std::optional<std::string> chunk = sender.Next(options_.keys);
     if (!chunk) return;
     raft::Message message{raft::MessageType::kSnapshotChunk, options_.membership->id, to,
                           core_->term()};
@@ -587,7 +587,7 @@ void Replica::TakeChunk() {
       AckSnapshot(chunk->checkpoint.index, true);
       continue;
     }
-    const auto taken = receiver_.Take(*chunk);
+    const auto taken = receiver_.Take(*chunk, options_.keys);
     if (!taken.ok()) {
       logger_.Warning("from member %d: %s", message.from, taken.status().message());
       receiver_ = {};

@@ -23,8 +23,6 @@ constexpr absl::string_view kMagic = "skiff-snapshot 1\n";
 constexpr absl::string_view kMagicOfAnyVersion = "skiff-snapshot ";
 constexpr size_t kPiece = 256 << 10;
 constexpr size_t kMaxRecord = 64 << 20;
-// Those whose writes are not in the snapshot must not take a later revision for one that they know.
-constexpr uint64_t kRestoreStep = 1'000'000'000;
 
 std::string Record(absl::string_view bytes) {
   std::string out;
@@ -97,6 +95,8 @@ class RecordFile {
   uint64_t offset_ = 0;  // Of the record that comes next.
 };
 
+}  // namespace
+
 // Every row, decoded to see that it can be.
 absl::StatusOr<SnapshotSummary> ReadSnapshot(
     const std::string& path,
@@ -113,7 +113,9 @@ absl::StatusOr<SnapshotSummary> ReadSnapshot(
     absl::string_view key;
     absl::string_view value;
     if (!reader.String(&key) || !reader.String(&value) || key <= last) return file.Damaged();
-    SKIFF_RETURN_IF_ERROR(Annotate(DecodeRow(key, value).status(), path));
+    if (!absl::StartsWith(key, kSecretPrefix) || !SecretKeys::IsEncrypted(ValueOfRow(value))) {
+      SKIFF_RETURN_IF_ERROR(Annotate(DecodeRow(key, value).status(), path));
+    }
     last = std::string(key);
     SKIFF_RETURN_IF_ERROR(visit(key, value));
   }
@@ -122,10 +124,9 @@ absl::StatusOr<SnapshotSummary> ReadSnapshot(
   return out;
 }
 
-}  // namespace
-
 SnapshotSummary WriteSnapshot(const Snapshot& snapshot,
-                              absl::FunctionRef<bool(absl::string_view bytes)> take) {
+                              absl::FunctionRef<bool(absl::string_view bytes)> take,
+                              const SecretKeys& keys) {
   SnapshotSummary out;
   out.revision = snapshot.revision();
   out.objects = snapshot.Count("");
@@ -137,7 +138,7 @@ SnapshotSummary WriteSnapshot(const Snapshot& snapshot,
   snapshot.Scan("", "", [&](absl::string_view key, const api::ObjectPtr& object) {
     std::string row;
     PutString(key, &row);
-    PutString(EncodeRow(*object), &row);
+    PutString(EncodeRow(key, *object, keys), &row);
     piece += Record(row);
     if (piece.size() < kPiece) return true;
     out.bytes += piece.size();
@@ -152,12 +153,13 @@ SnapshotSummary WriteSnapshot(const Snapshot& snapshot,
   return out;
 }
 
-absl::StatusOr<SnapshotSummary> SaveSnapshot(const Snapshot& snapshot, const std::string& path) {
+absl::StatusOr<SnapshotSummary> SaveSnapshot(const Snapshot& snapshot, const std::string& path,
+                                             const SecretKeys& keys) {
   const std::string fresh = path + ".new";
   const UniqueFd fd(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, path);
   absl::Status written;
-  const SnapshotSummary out = WriteSnapshot(snapshot, [&](absl::string_view bytes) {
+  const auto write_piece = [&](absl::string_view bytes) {
     while (!bytes.empty()) {
       const ssize_t n = write(fd.get(), bytes.data(), bytes.size());
       if (n < 0) {
@@ -167,7 +169,8 @@ absl::StatusOr<SnapshotSummary> SaveSnapshot(const Snapshot& snapshot, const std
       bytes.remove_prefix(static_cast<size_t>(n));
     }
     return true;
-  });
+  };
+  const SnapshotSummary out = WriteSnapshot(snapshot, write_piece, keys);
   if (written.ok() && (fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0)) {
     written = ErrnoStatus(errno, path);
   }
@@ -179,16 +182,17 @@ absl::StatusOr<SnapshotSummary> SaveSnapshot(const Snapshot& snapshot, const std
   return out;
 }
 
-absl::StatusOr<SnapshotSummary> SaveOffline(const std::string& dir, const std::string& path) {
+absl::StatusOr<SnapshotSummary> SaveOffline(const std::string& dir, const std::string& path,
+                                            const SecretKeys& keys) {
   if (!std::filesystem::exists(dir)) {
     return absl::NotFoundError(absl::StrCat(dir, ": there is no store"));
   }
   SKIFF_ASSIGN_OR_RETURN(const auto storage, raft::RocksdbStorage::Open(dir));
   StateMachine machine;
   SKIFF_ASSIGN_OR_RETURN(const raft::Persistent persistent,
-                         LoadCheckpoint(storage.get(), &machine));
-  SKIFF_RETURN_IF_ERROR(ReplayLog(persistent, *storage, &machine));
-  return SaveSnapshot(*machine.snapshot(), path);
+                         LoadCheckpoint(storage.get(), &machine, keys));
+  SKIFF_RETURN_IF_ERROR(ReplayLog(persistent, *storage, &machine, keys));
+  return SaveSnapshot(*machine.snapshot(), path, keys);
 }
 
 absl::StatusOr<SnapshotSummary> VerifySnapshot(const std::string& path) {

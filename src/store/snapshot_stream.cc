@@ -89,7 +89,7 @@ void SnapshotSender::Rewind(absl::Duration now) {
   rewound_ = now;
 }
 
-std::optional<std::string> SnapshotSender::Next() {
+std::optional<std::string> SnapshotSender::Next(const SecretKeys& keys) {
   if (next_ >= acked_ + kWindow || (count_ && next_ >= *count_)) return std::nullopt;
   SnapshotChunk chunk;
   chunk.checkpoint = checkpoint_;
@@ -101,7 +101,7 @@ std::optional<std::string> SnapshotSender::Next() {
       chunk.last = false;
       return false;
     }
-    chunk.rows.push_back({std::string(key), EncodeRow(*object)});
+    chunk.rows.push_back({std::string(key), EncodeRow(key, *object, keys)});
     bytes += key.size() + chunk.rows.back().value->size();
     return true;
   });
@@ -125,7 +125,7 @@ bool SnapshotSender::OnAck(const SnapshotAck& ack, absl::Duration now) {
   return ack.done;
 }
 
-absl::StatusOr<bool> SnapshotReceiver::Take(const SnapshotChunk& chunk) {
+absl::StatusOr<bool> SnapshotReceiver::Take(const SnapshotChunk& chunk, const SecretKeys& keys) {
   const bool anew = chunk.number == 0 && chunk.checkpoint.index != checkpoint_.index;
   if (anew) {
     *this = SnapshotReceiver();
@@ -137,7 +137,7 @@ absl::StatusOr<bool> SnapshotReceiver::Take(const SnapshotChunk& chunk) {
   }
   for (const raft::Row& row : chunk.rows) {
     if (!objects_.empty() && row.key <= objects_.back().first) return Damaged();
-    SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, DecodeRow(row.key, *row.value));
+    SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, DecodeRow(row.key, *row.value, keys));
     objects_.emplace_back(row.key, std::move(object));
   }
   ++next_;

@@ -53,7 +53,7 @@ class SnapshotSender {
   absl::Duration waiting() const { return std::max(progress_, rewound_); }
 
   // The next chunk within the window; none if there is nothing to send now.
-  std::optional<std::string> Next();
+  std::optional<std::string> Next(const SecretKeys& keys = {});
   // True: the receiver has it all.
   bool OnAck(const SnapshotAck& ack, absl::Duration now);
   // No acknowledgement came for a while: sends again what is not acknowledged.
@@ -75,7 +75,7 @@ class SnapshotReceiver {
  public:
   // False: it is not the one that comes next. `chunk` then may be the first of another state, which
   // starts anew.
-  absl::StatusOr<bool> Take(const SnapshotChunk& chunk);
+  absl::StatusOr<bool> Take(const SnapshotChunk& chunk, const SecretKeys& keys = {});
   uint64_t next() const { return next_; }
   const raft::Checkpoint& checkpoint() const { return checkpoint_; }
   bool whole() const { return whole_; }

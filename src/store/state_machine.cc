@@ -36,11 +36,17 @@ bool StateMachine::Holds(const Precondition& precondition) const {
   return false;
 }
 
+std::optional<size_t> StateMachine::FailedPrecondition(const Txn& txn) const {
+  for (size_t i = 0; i < txn.preconditions.size(); ++i) {
+    if (!Holds(txn.preconditions[i])) return i;
+  }
+  return std::nullopt;
+}
+
 TxnResult StateMachine::Apply(Txn txn, std::vector<Event>* events) {
   TxnResult result;
-  for (size_t i = 0; i < txn.preconditions.size(); ++i) {
-    if (Holds(txn.preconditions[i])) continue;
-    result.failed_precondition = i;
+  if (const std::optional<size_t> failed = FailedPrecondition(txn)) {
+    result.failed_precondition = *failed;
     result.revision = revision_;
     return result;
   }

@@ -37,6 +37,12 @@ class StateMachine {
   // `events`. A transaction that changes nothing takes no revision.
   TxnResult Apply(Txn txn, std::vector<Event>* events);
 
+  // For a store whose revisions are assigned elsewhere, and have gaps.
+  void SetRevision(uint64_t revision) { revision_ = revision; }
+  // The index of the first precondition that does not hold.
+  std::optional<size_t> FailedPrecondition(const Txn& txn) const;
+  bool Contains(absl::string_view key) const { return tree_.Get(key) != nullptr; }
+
   uint64_t revision() const { return revision_; }
   std::shared_ptr<const TreeSnapshot> snapshot() const {
     return std::make_shared<const TreeSnapshot>(tree_, revision_);

@@ -33,6 +33,7 @@
 #include "raft/storage.h"
 #include "raft/transport.h"
 #include "raft/types.h"
+#include "store/secret_keys.h"
 
 namespace skiff::store {
 
@@ -137,6 +138,7 @@ struct StoreOptions {
   std::unique_ptr<raft::Storage> storage;
   // Null: the only member.
   std::unique_ptr<Membership> membership;
+  SecretKeys keys;  // For Secrets on disk and between members.
 };
 
 // What is to be of the members, all at once.

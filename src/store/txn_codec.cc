@@ -141,7 +141,32 @@ absl::Status DecodeOrigin(absl::string_view entry, EntryOrigin* origin, absl::st
   return crc == right ? absl::OkStatus() : Damaged("log entry");
 }
 
-std::string EncodeTxn(const Txn& txn) {
+bool HasChecksum(absl::string_view entry) { return !entry.empty() && entry[0] == kSealedEntry; }
+
+std::string EncodeValue(absl::string_view key, const google::protobuf::Message& message,
+                        const SecretKeys& keys) {
+  std::string out = KindNote(message);
+  SKIFF_CHECK(message.AppendPartialToString(&out));
+  if (!absl::StartsWith(key, kSecretPrefix)) return out;
+  return keys.Encrypt(key, std::move(out));
+}
+
+absl::StatusOr<api::MessagePtr> DecodeValue(absl::string_view key, absl::string_view value,
+                                            const SecretKeys& keys) {
+  if (!SecretKeys::IsEncrypted(value) || !absl::StartsWith(key, kSecretPrefix)) {
+    return ParseMessage(key, value);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::string plain, keys.Decrypt(key, value));
+  return ParseMessage(key, plain);
+}
+
+absl::string_view ValueOfRow(absl::string_view row) {
+  ByteReader reader(row);
+  uint64_t revision = 0;
+  return reader.Varint(&revision) ? reader.rest() : "";
+}
+
+std::string EncodeTxn(const Txn& txn, const SecretKeys& keys) {
   constexpr size_t kEach = 16;
   size_t size = 4 * kEach;  // With room for the origin.
   for (const Precondition& precondition : txn.preconditions) {
@@ -162,12 +187,17 @@ std::string EncodeTxn(const Txn& txn) {
   for (const Op& op : txn.ops) {
     PutString(op.key, &out);
     out.push_back(op.object != nullptr ? 1 : 0);
-    if (op.object != nullptr) PutMessage(*op.object, &out);
+    if (op.object == nullptr) continue;
+    if (absl::StartsWith(op.key, kSecretPrefix)) {
+      PutString(EncodeValue(op.key, *op.object, keys), &out);
+    } else {
+      PutMessage(*op.object, &out);
+    }
   }
   return out;
 }
 
-absl::StatusOr<Txn> DecodeTxn(absl::string_view bytes) {
+absl::StatusOr<Txn> DecodeTxn(absl::string_view bytes, const SecretKeys& keys) {
   ByteReader reader(bytes);
   Txn out;
   uint64_t count = 0;
@@ -190,7 +220,7 @@ absl::StatusOr<Txn> DecodeTxn(absl::string_view bytes) {
     Op op{std::string(text), nullptr};
     if (kind == 1) {
       if (!reader.String(&text)) return Damaged("transaction");
-      SKIFF_ASSIGN_OR_RETURN(op.object, ParseMessage(op.key, text));
+      SKIFF_ASSIGN_OR_RETURN(op.object, DecodeValue(op.key, text, keys));
     }
     out.ops.push_back(std::move(op));
   }
@@ -206,11 +236,19 @@ std::string EncodeRow(const api::Object& object) {
   return out;
 }
 
-absl::StatusOr<api::ObjectPtr> DecodeRow(absl::string_view key, absl::string_view row) {
+std::string EncodeRow(absl::string_view key, const api::Object& object, const SecretKeys& keys) {
+  if (!absl::StartsWith(key, kSecretPrefix)) return EncodeRow(object);
+  std::string out;
+  PutVarint(object.revision(), &out);
+  return out + EncodeValue(key, object.message(), keys);
+}
+
+absl::StatusOr<api::ObjectPtr> DecodeRow(absl::string_view key, absl::string_view row,
+                                         const SecretKeys& keys) {
   ByteReader reader(row);
   uint64_t revision = 0;
   if (!reader.Varint(&revision)) return Damaged(absl::StrCat("object ", key));
-  SKIFF_ASSIGN_OR_RETURN(api::MessagePtr message, ParseMessage(key, reader.rest()));
+  SKIFF_ASSIGN_OR_RETURN(api::MessagePtr message, DecodeValue(key, reader.rest(), keys));
   api::MutableMetaOf(message.get())->set_resource_version(absl::StrCat(revision));
   return api::Object::Make(std::move(message));
 }

@@ -7,7 +7,8 @@
 // made by the proposer, checked by whoever applies the entry. Form 2 has none, form 1 is of disks
 // of format 1. An object's row is its revision and its protobuf bytes. Before the protobuf bytes of
 // a custom resource stand a zero byte, its version and its kind. Numbers are base-128 varints,
-// strings carry their length before them.
+// strings carry their length before them. The protobuf bytes of a Secret may be encrypted
+// (secret_keys.h).
 #pragma once
 
 #include <string>
@@ -32,12 +33,28 @@ std::string EncodeOrigin(const EntryOrigin& origin, uint32_t version, uint32_t t
 // kDataLoss; kFailedPrecondition: of a later version. `txn`: the rest.
 absl::Status DecodeOrigin(absl::string_view entry, EntryOrigin* origin, absl::string_view* txn);
 
-std::string EncodeTxn(const Txn& txn);
-// kDataLoss: the bytes are no transaction, or of a resource that this version does not know.
-absl::StatusOr<Txn> DecodeTxn(absl::string_view bytes);
+// Whether a log entry is of form 3.
+bool HasChecksum(absl::string_view entry);
 
-std::string EncodeRow(const api::Object& object);
-absl::StatusOr<api::ObjectPtr> DecodeRow(absl::string_view key, absl::string_view row);
+inline constexpr char kSecretPrefix[] = "/secrets/";  // Of the keys of all Secrets.
+
+// The decoding functions return kFailedPrecondition for a Secret whose encryption key is missing.
+std::string EncodeTxn(const Txn& txn, const SecretKeys& keys = {});
+// kDataLoss: the bytes are no transaction, or of a resource that this version does not know.
+absl::StatusOr<Txn> DecodeTxn(absl::string_view bytes, const SecretKeys& keys = {});
+
+std::string EncodeRow(const api::Object& object);  // Never encrypted.
+std::string EncodeRow(absl::string_view key, const api::Object& object, const SecretKeys& keys);
+absl::StatusOr<api::ObjectPtr> DecodeRow(absl::string_view key, absl::string_view row,
+                                         const SecretKeys& keys = {});
+
+// A value is a row without its revision.
+std::string EncodeValue(absl::string_view key, const google::protobuf::Message& message,
+                        const SecretKeys& keys);
+absl::StatusOr<api::MessagePtr> DecodeValue(absl::string_view key, absl::string_view value,
+                                            const SecretKeys& keys);
+// Returns an empty value for a damaged row.
+absl::string_view ValueOfRow(absl::string_view row);
 
 // The resource that a key belongs to; null if it is none that every cluster has.
 const api::ResourceInfo* ResourceOfKey(absl::string_view key);

@@ -11,7 +11,7 @@ BELOW = {
     "raft": "base",
     "http": "base",
     "runtime": "http base",
-    "store": "raft api base",
+    "store": "raft api http base",
     "client": "api http base",
     "streaming": "client api http base",
     "dashboard": "client api http base",
