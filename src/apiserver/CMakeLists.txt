@@ -1,2 +1,2 @@
-skiff_room(apiserver DIRS rest admission aggregation auth custom http metrics openapi webhook DEPS skiff_store
-           skiff_client skiff_cel skiff_http)
+skiff_room(apiserver DIRS rest admission aggregation audit auth custom http metrics openapi webhook
+           DEPS skiff_store skiff_client skiff_cel skiff_http)

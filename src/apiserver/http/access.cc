@@ -163,12 +163,17 @@ Attributes AttributesOf(const User& user, const RequestInfo& info, absl::string_
   return out;
 }
 
-absl::StatusOr<UserPtr> Access::Admit(const Exchange& exchange, const RequestInfo& info) const {
+absl::StatusOr<UserPtr> Access::Admit(const Exchange& exchange, const RequestInfo& info,
+                                      Requester* requester) const {
+  Requester unused;
+  if (requester == nullptr) requester = &unused;
   const Request& request = exchange.request();
   SKIFF_RETURN_IF_ERROR(CheckPage(exchange));
   auto user = authenticator.Authenticate(exchange.tls(), Authorization(request));
   if (!user.ok()) return api::Unauthorized("Unauthorized");
+  requester->user = *user;
   SKIFF_ASSIGN_OR_RETURN(const UserPtr acting, Impersonated(*authorizer, *user, request));
+  if (acting != *user) requester->impersonated = acting;
   Attributes asked = AttributesOf(*acting, info, request.path);
   std::string selected;
   if (asked.name.empty() && (asked.verb == "list" || asked.verb == "watch")) {
@@ -178,6 +183,7 @@ absl::StatusOr<UserPtr> Access::Admit(const Exchange& exchange, const RequestInf
   asked.field_selector = request.Query("fieldSelector");
   if (AsksForPodAddresses(request)) asked.subresource = kPodAddressesView;
   SKIFF_RETURN_IF_ERROR(Permit(asked));
+  requester->allowed = true;
   return acting;
 }
 

@@ -12,15 +12,28 @@
 #include "apiserver/http/transport.h"
 #include "http/message.h"
 
+namespace skiff::apiserver {
+class AuditLog;
+}  // namespace skiff::apiserver
+
 namespace skiff::apiserver::http {
+
+// What Admit has found out, for the audit log.
+struct Requester {
+  UserPtr user;          // Null if the request was not authenticated.
+  UserPtr impersonated;  // Null without impersonation.
+  bool allowed = false;
+};
 
 struct Access {
   Authenticator authenticator;
   std::shared_ptr<const Authorizer> authorizer = std::make_shared<AdminAuthorizer>();
+  std::shared_ptr<AuditLog> audit_log;  // May be null.
 
   // The user that the request counts as: of an admin who impersonates somebody, that one. 401
   // Unauthorized: nobody known; 403 Forbidden: who may not do what.
-  absl::StatusOr<UserPtr> Admit(const Exchange& exchange, const RequestInfo& info) const;
+  absl::StatusOr<UserPtr> Admit(const Exchange& exchange, const RequestInfo& info,
+                                Requester* requester = nullptr) const;
   // The same of one thing that somebody would do.
   absl::Status Permit(const Attributes& asked) const;
 };

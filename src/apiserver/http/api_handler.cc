@@ -11,6 +11,7 @@
 #include "api/codec.h"
 #include "api/errors.h"
 #include "apiserver/aggregation/front_proxy.h"
+#include "apiserver/audit/audited_exchange.h"
 #include "apiserver/auth/node_authorizer.h"
 #include "apiserver/http/answer.h"
 #include "apiserver/http/health.h"
@@ -146,15 +147,18 @@ void ApiHandler::Handle(std::shared_ptr<Exchange> exchange) {
   const Request& request = exchange->request();
   const RequestInfo info = InfoOf(request);
   request_metrics_.Track(*exchange, info, nullptr);
-  const auto user = access_->Admit(*exchange, info);
+  Requester requester;
+  const auto user = access_->Admit(*exchange, info, &requester);
   if (!absl::IsUnauthenticated(user.status()) || request.Header("authorization").empty()) {
-    return Serve(exchange, info, user);
+    return Serve(Audited(std::move(exchange), info, requester, access_->audit_log), info, user);
   }
   // The account, or the pod that its token is for, may be newer than what this member has seen.
   server_->Fresh(loop_, [this, alive = alive_, exchange, info](const absl::Status& fresh) {
     if (!*alive) return;
-    if (!fresh.ok()) return SendError(*exchange, fresh);
-    Serve(exchange, info, access_->Admit(*exchange, info));
+    Requester known;
+    const absl::StatusOr<UserPtr> admitted =
+        fresh.ok() ? access_->Admit(*exchange, info, &known) : fresh;
+    Serve(Audited(exchange, info, known, access_->audit_log), info, admitted);
   });
 }
 

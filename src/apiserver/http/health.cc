@@ -23,7 +23,7 @@ constexpr absl::string_view kChecks[] = {"ping", kStore};
 constexpr absl::Duration kPatience = absl::Seconds(2);  // Whoever probes has little more.
 
 // "readyz" and "etcd" of "/readyz/etcd".
-std::pair<absl::string_view, absl::string_view> Parts(absl::string_view path) {
+std::pair<absl::string_view, absl::string_view> HealthPathParts(absl::string_view path) {
   return absl::StrSplit(absl::StripPrefix(path, "/"), absl::MaxSplits('/', 1));
 }
 
@@ -76,7 +76,7 @@ void AskStore(Server* server, Executor* loop, std::function<void(const absl::Sta
 }  // namespace
 
 bool IsHealth(absl::string_view path) {
-  const auto [probe, check] = Parts(path);
+  const auto [probe, check] = HealthPathParts(path);
   return std::find(std::begin(kProbes), std::end(kProbes), probe) != std::end(kProbes) &&
          (check.empty() ||
           std::find(std::begin(kChecks), std::end(kChecks), check) != std::end(kChecks));
@@ -84,12 +84,12 @@ bool IsHealth(absl::string_view path) {
 
 void SendHealth(const std::shared_ptr<Exchange>& exchange, Server* server, Executor* loop) {
   const auto answer = [exchange](const absl::Status& store) {
-    const auto [probe, check] = Parts(exchange->request().path);
+    const auto [probe, check] = HealthPathParts(exchange->request().path);
     if (check.empty()) return SendAll(*exchange, probe, store);
     if (store.ok()) return SendText(*exchange, 200, "ok");
     SendText(*exchange, 500, absl::StrCat("internal server error: ", store.message(), "\n"));
   };
-  const absl::string_view check = Parts(exchange->request().path).second;
+  const absl::string_view check = HealthPathParts(exchange->request().path).second;
   const bool asks_store =
       check.empty() ? !Excluded(exchange->request()).contains(kStore) : check == kStore;
   if (!asks_store) return answer(absl::OkStatus());

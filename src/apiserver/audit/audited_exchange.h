@@ -1,0 +1,18 @@
+// Records an HTTP request as audit.k8s.io/v1 Events, one per stage.
+//
+// Threads: the exchange's loop.
+#pragma once
+
+#include <memory>
+
+#include "apiserver/audit/audit_log.h"
+#include "apiserver/http/access.h"
+
+namespace skiff::apiserver::http {
+
+// Returns an exchange that forwards to `exchange` and records its stages, or `exchange` itself if
+// `log` is null or its policy records nothing. `info` refers to the exchange's request.
+std::shared_ptr<Exchange> Audited(std::shared_ptr<Exchange> exchange, const RequestInfo& info,
+                                  const Requester& requester, const std::shared_ptr<AuditLog>& log);
+
+}  // namespace skiff::apiserver::http
