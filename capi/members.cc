@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "capi/internal.h"
 #include "cluster/members_json.h"
@@ -53,6 +54,36 @@ void skiff_options_set_member(skiff_options* options, const char* name, const ch
   } catch (const std::bad_alloc&) {
     options->out_of_memory = true;
   }
+}
+
+void skiff_options_set_datastore(skiff_options* options, const char* endpoints, const char* ca_file,
+                                 const char* cert_file, const char* key_file, const char* prefix,
+                                 int64_t compaction_ms) {
+  if (options == nullptr) return;
+  try {
+    skiff::DatastoreOptions datastore{absl::StrSplit(OrEmpty(endpoints), ',', absl::SkipEmpty()),
+                                      OrEmpty(ca_file), OrEmpty(cert_file), OrEmpty(key_file)};
+    if (prefix != nullptr) datastore.prefix = prefix;
+    if (compaction_ms >= 0) datastore.compaction_interval = absl::Milliseconds(compaction_ms);
+    options->options.datastore = std::move(datastore);
+  } catch (const std::bad_alloc&) {
+    options->out_of_memory = true;
+  }
+}
+
+void skiff_options_set_encryption_key_file(skiff_options* options, const char* path) {
+  if (options == nullptr) return;
+  skiff::capi::Set(options, &options->options.encryption_key_file, path, "");
+}
+
+void skiff_options_set_audit(skiff_options* options, const char* policy_file, const char* log_path,
+                             int max_megabytes, int max_backups) {
+  if (options == nullptr) return;
+  skiff::AuditOptions& audit = options->options.audit;
+  skiff::capi::Set(options, &audit.policy_file, policy_file, "");
+  skiff::capi::Set(options, &audit.log_path, log_path, "");
+  audit.max_megabytes = max_megabytes;
+  audit.max_backups = max_backups;
 }
 
 skiff_code skiff_members(skiff_cluster* cluster, char** json, skiff_error** error) {
@@ -112,6 +143,20 @@ skiff_code skiff_snapshot_save_offline(const char* data_dir, const char* path, c
   });
 }
 
+skiff_code skiff_snapshot_save_offline_with(const skiff_options* options, const char* path,
+                                            char** summary, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("options", options), Pointer("path", path)}));
+    if (options->out_of_memory) {
+      return absl::ResourceExhaustedError("out of memory for the options");
+    }
+    SKIFF_ASSIGN_OR_RETURN(const skiff::SnapshotInfo saved,
+                           skiff::Cluster::SaveOfflineWith(options->options, path));
+    Tell(saved, summary);
+    return absl::OkStatus();
+  });
+}
+
 skiff_code skiff_snapshot_restore(const char* path, const skiff_options* options, char** summary,
                                   skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {
@@ -120,9 +165,8 @@ skiff_code skiff_snapshot_restore(const char* path, const skiff_options* options
       return absl::ResourceExhaustedError("out of memory for the options");
     }
     SKIFF_RETURN_IF_ERROR(skiff::capi::CheckMember(options->options));
-    SKIFF_ASSIGN_OR_RETURN(
-        const skiff::SnapshotInfo restored,
-        skiff::Cluster::RestoreSnapshot(path, options->options.data_dir, options->options.member));
+    SKIFF_ASSIGN_OR_RETURN(const skiff::SnapshotInfo restored,
+                           skiff::Cluster::RestoreSnapshotWith(options->options, path));
     Tell(restored, summary);
     return absl::OkStatus();
   });

@@ -182,6 +182,27 @@ SKIFF_API void skiff_options_set_load_balancer_pool(skiff_options* options, cons
  * missing and INVALID if it is malformed. NULL or "": none. */
 SKIFF_API void skiff_options_set_registries(skiff_options* options, const char* path);
 
+/* Keeps the objects in etcd (docs/etcd.md); the options need a data directory. `endpoints` is
+ * "https://HOST:PORT,...", or NULL or "" for the embedded store. The three files are in PEM and may
+ * be NULL. `prefix` NULL means "/skiff". `compaction_ms` is 0 for never, and negative for the
+ * default of 5 minutes. All texts are copied. Opening returns INVALID for a wrong value, and
+ * UNAVAILABLE if etcd cannot be reached. skiff_snapshot_restore restores into this datastore. */
+SKIFF_API void skiff_options_set_datastore(skiff_options* options, const char* endpoints,
+                                           const char* ca_file, const char* cert_file,
+                                           const char* key_file, const char* prefix,
+                                           int64_t compaction_ms);
+
+/* The file of keys that encrypt Secrets at rest (docs/encryption.md). The path is copied; NULL or
+ * "": none. Opening returns INVALID if the file is missing or malformed, and CONFLICT if stored
+ * data needs a key that is not in it. */
+SKIFF_API void skiff_options_set_encryption_key_file(skiff_options* options, const char* path);
+
+/* Writes an audit log (docs/audit.md). The paths are copied; both NULL: none. The log is rotated at
+ * `max_megabytes` (0: never), and `max_backups` (1 to 1000) older files are kept. Opening returns
+ * INVALID if a value or the policy is wrong, or the log cannot be opened. */
+SKIFF_API void skiff_options_set_audit(skiff_options* options, const char* policy_file,
+                                       const char* log_path, int max_megabytes, int max_backups);
+
 /* A YAML file of extended resources and their device files (docs/devices.md), which the cluster's
  * first node or the worker offers. The path is copied; opening reads the file, and returns
  * NOT_FOUND if it is missing and INVALID if it is malformed or a device is missing. NULL or "":
@@ -475,11 +496,18 @@ SKIFF_API skiff_code skiff_snapshot_save(skiff_cluster* cluster, const char* pat
 SKIFF_API skiff_code skiff_snapshot_save_offline(const char* data_dir, const char* path,
                                                  char** summary, skiff_error** error);
 
+/* skiff_snapshot_save_offline for the data directory of `options`, with their encryption key file.
+ * CONFLICT also if a key is missing. */
+SKIFF_API skiff_code skiff_snapshot_save_offline_with(const skiff_options* options,
+                                                      const char* path, char** summary,
+                                                      skiff_error** error);
+
 /* Makes the data directory of `options`, which is new, that of a cluster with what a snapshot
- * holds; if the options have a member, it is the first of a control plane of several. Other options
- * are ignored. skiff_cluster_open goes on from there. `summary` (may be NULL) as
- * skiff_snapshot_save. NOT_FOUND: no such file. INVALID: it is no snapshot, or an option.
- * DATA_LOSS: it is damaged, and where. CONFLICT: the directory is not empty. Blocks on disk. */
+ * holds; if the options have a member, it is the first of a control plane of several. If they have
+ * a datastore, the cluster is made there instead, with their encryption key file. Other options are
+ * ignored. skiff_cluster_open goes on from there. `summary` (may be NULL) as skiff_snapshot_save.
+ * NOT_FOUND: no such file. INVALID: it is no snapshot, or an option. DATA_LOSS: it is damaged, and
+ * where. CONFLICT: the directory is not empty. Blocks on disk. */
 SKIFF_API skiff_code skiff_snapshot_restore(const char* path, const skiff_options* options,
                                             char** summary, skiff_error** error);
 

@@ -30,6 +30,7 @@
 #include "skiff/faults.h"
 #include "skiff/members.h"
 #include "skiff/objects.h"
+#include "skiff/server_options.h"
 #include "skiff/types.h"
 
 namespace skiff {
@@ -131,6 +132,13 @@ struct ClusterOptions {
   // Thresholds below which the nodes report pressure and evict pods, as the kubelet's option:
   // "memory.available<100Mi,nodefs.available<5%". Empty: no pod is evicted for node pressure.
   std::string eviction_hard;
+
+  // Keeps the objects in etcd. It needs a data directory. `member` is optional then, and gives only
+  // the server's name and the address at which other servers reach its nodes.
+  DatastoreOptions datastore;
+  // The keys that encrypt Secrets at rest (docs/encryption.md), read at the start. Empty: none.
+  std::string encryption_key_file;
+  AuditOptions audit;
 };
 
 // One series of a metric, for Cluster::PublishMetric.
@@ -331,6 +339,13 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   static absl::StatusOr<SnapshotInfo> RestoreSnapshot(
       const std::string& path, const std::string& data_dir,
       const std::optional<MemberOptions>& member = std::nullopt);
+  // SaveOffline for `options.data_dir`, with `options.encryption_key_file`.
+  static absl::StatusOr<SnapshotInfo> SaveOfflineWith(const ClusterOptions& options,
+                                                      const std::string& path);
+  // Restores into `options.datastore`, with `options.encryption_key_file`, or else as
+  // RestoreSnapshot does.
+  static absl::StatusOr<SnapshotInfo> RestoreSnapshotWith(const ClusterOptions& options,
+                                                          const std::string& path);
 
   // The absolute path of the data directory, which is a temporary one if the options named none.
   virtual std::string data_dir() const = 0;

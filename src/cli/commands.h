@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "client/remote/kubeconfig.h"
+#include "skiff/server_options.h"
 
 namespace skiff::cli {
 
@@ -31,6 +32,8 @@ struct DevOptions {
   std::vector<std::string> disable;
   std::string load_balancer_pool;
   std::string scheduling_strategy;
+  std::string encryption_key_file;
+  AuditOptions audit;
   std::string registries;
   std::string devices;
   bool direct_routing = false;
@@ -45,6 +48,8 @@ struct ServerOptions {
   std::string peer_listen = "127.0.0.1:2380";
   std::string peer_advertise;
   std::string join;  // A token, or @FILE that holds one.
+  DatastoreOptions datastore;
+  std::string compaction_interval = "5m";
 };
 // Runs one member of a control plane until SIGTERM or SIGINT. Pods stay.
 absl::Status Server(const ServerOptions& options);
@@ -57,7 +62,8 @@ absl::Status MemberRemove(const std::string& data_dir, const std::string& name);
 absl::Status MemberPromote(const std::string& data_dir, const std::string& name);
 absl::Status MemberLead(const std::string& data_dir, const std::string& name);
 // `offline`: of a data directory that no process has open.
-absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, bool offline);
+absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, bool offline,
+                          const std::string& key_file);
 // `options`: who the first member is, if it has a name.
 absl::Status SnapshotRestore(const std::string& file, const std::string& data_dir,
                              const ServerOptions& options);

@@ -19,6 +19,7 @@
 #include "cli/commands.h"
 #include "cli/kubeconfig_file.h"
 #include "cli/running_cluster.h"
+#include "cli/session.h"
 #include "skiff/cluster.h"
 #ifdef SKIFF_TCMALLOC
 #include <gperftools/malloc_extension.h>
@@ -52,6 +53,8 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.devices = options.devices;
   out.direct_routing = options.direct_routing;
   out.eviction_hard = options.eviction_hard;
+  out.encryption_key_file = options.encryption_key_file;
+  out.audit = options.audit;
   out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
   return out;
 }
@@ -255,6 +258,13 @@ absl::Status Server(const ServerOptions& options) {
   cluster.member->name = options.name.empty() ? HostName() : options.name;
   cluster.member->listen = options.peer_listen;
   cluster.member->advertise = options.peer_advertise;
+  cluster.datastore = options.datastore;
+  SKIFF_ASSIGN_OR_RETURN(
+      cluster.datastore.compaction_interval,
+      ParseDurationFlag("--datastore-compaction-interval", options.compaction_interval));
+  if (!options.datastore.endpoints.empty() && options.peer_listen == ServerOptions().peer_listen) {
+    cluster.member->listen.clear();  // The address of the API is used.
+  }
   SKIFF_ASSIGN_OR_RETURN(cluster.member->token, TokenOf(options.join));
   return Serve(std::move(cluster), options.cluster.kubeconfig, /*stop_pods=*/false);
 }

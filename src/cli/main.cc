@@ -90,6 +90,34 @@ void AddMachineOptions(CLI::App* command, std::string* devices, bool* direct_rou
                     "Do not encapsulate pod traffic to nodes on the same link");
 }
 
+void AddKeyFile(CLI::App* command, skiff::cli::DevOptions* options) {
+  command->add_option("--encryption-key-file", options->encryption_key_file,
+                      "Keys that encrypt Secrets at rest, one per line; the first is for writing");
+}
+
+void AddAuditOptions(CLI::App* command, skiff::AuditOptions* options) {
+  const auto add = [command](const char* name, auto& value, const char* text) {
+    command->add_option(name, value, text)->group("Audit log");
+  };
+  add("--audit-policy-file", options->policy_file, "An audit.k8s.io/v1 Policy");
+  add("--audit-log-path", options->log_path, "The file that events are appended to");
+  add("--audit-log-maxsize", options->max_megabytes, "The MiB at which it is rotated; 0: never");
+  add("--audit-log-maxbackup", options->max_backups, "How many rotated files are kept");
+}
+
+void AddDatastoreOptions(CLI::App* command, skiff::DatastoreOptions* options) {
+  const auto add = [command](const char* name, auto& value, const char* text) {
+    return command->add_option(name, value, text)->group("etcd");
+  };
+  add("--datastore", options->endpoints, "Keep the objects in etcd: https://HOST:2379,...")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  add("--datastore-cafile", options->ca_file, "The file of etcd's CA certificate");
+  add("--datastore-certfile", options->cert_file, "The file of the client certificate");
+  add("--datastore-keyfile", options->key_file, "The file of its key");
+  add("--datastore-prefix", options->prefix, "The prefix of this cluster's keys");
+}
+
 void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   command->add_option("--nodes", options->nodes, "Nodes here; 0: the control plane only");
   command->add_option("--listen", options->listen,
@@ -118,6 +146,8 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "Add-ons to switch off: ingress,load-balancer,metrics,network-policy");
   command->add_option("--load-balancer-pool", options->load_balancer_pool,
                       "Addresses of LoadBalancer Services, CIDR or FIRST-LAST (the nodes' own)");
+  AddKeyFile(command, options);
+  AddAuditOptions(command, &options->audit);
   command->add_flag("-v,--verbose", options->verbose, "Say more on standard error");
 }
 
@@ -145,6 +175,11 @@ void AddServer(CLI::App& app, Arguments& args) {
       ->required();
   server->add_option("--join", args.server.join,
                      "At its first start: what `skiff member add` printed, or @FILE");
+  AddDatastoreOptions(server, &args.server.datastore);
+  server
+      ->add_option("--datastore-compaction-interval", args.server.compaction_interval,
+                   "How often etcd's history is compacted; 0: never")
+      ->group("etcd");
   server->callback([&args] { args.result = Report(skiff::cli::Server(args.server)); });
 }
 
@@ -218,11 +253,15 @@ void AddSnapshots(CLI::App& app, Arguments& args) {
   save->add_option("--data-dir", args.data_dir, "Of the member that is asked")->required();
   save->add_option("file", args.file, "Where to; replaced if it is there")->required();
   save->add_flag("--offline", args.offline, "No process has the directory open");
+  AddKeyFile(save, &args.server.cluster);
   save->callback([&args] {
-    args.result = Report(skiff::cli::SnapshotSave(args.data_dir, args.file, args.offline));
+    args.result = Report(skiff::cli::SnapshotSave(args.data_dir, args.file, args.offline,
+                                                  args.server.cluster.encryption_key_file));
   });
   CLI::App* restore = snapshot->add_subcommand("restore", "Begin a new cluster with one");
-  restore->add_option("--data-dir", args.data_dir, "Of the new cluster: made")->required();
+  restore->add_option("--data-dir", args.data_dir, "Of the new cluster: made");
+  AddDatastoreOptions(restore, &args.server.datastore);
+  AddKeyFile(restore, &args.server.cluster);
   AddMemberOptions(restore, &args.server);
   restore->add_option("file", args.file, "What `skiff snapshot save` made")->required();
   restore->callback([&args] {

@@ -93,11 +93,14 @@ absl::Status MemberLead(const std::string& data_dir, const std::string& name) {
   return Ask(data_dir, "POST", absl::StrCat("/members/", Escape(name), "/lead")).status();
 }
 
-absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, bool offline) {
+absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, bool offline,
+                          const std::string& key_file) {
   const std::string path = std::filesystem::absolute(file).string();
   SnapshotInfo saved;
   if (offline) {
-    SKIFF_ASSIGN_OR_RETURN(saved, Cluster::SaveOffline(data_dir, path));
+    SKIFF_ASSIGN_OR_RETURN(
+        saved,
+        Cluster::SaveOfflineWith({.data_dir = data_dir, .encryption_key_file = key_file}, path));
   } else {
     SKIFF_ASSIGN_OR_RETURN(
         const JsonValue answer,
@@ -118,10 +121,17 @@ absl::Status SnapshotRestore(const std::string& file, const std::string& data_di
              !options.peer_advertise.empty()) {
     return absl::InvalidArgumentError("--peer-listen and --peer-advertise need --name");
   }
-  SKIFF_ASSIGN_OR_RETURN(const SnapshotInfo restored,
-                         Cluster::RestoreSnapshot(file, data_dir, member));
+  const bool into_etcd = !options.datastore.endpoints.empty();
+  if (data_dir.empty() != into_etcd) {
+    return absl::InvalidArgumentError("either --data-dir or --datastore is required");
+  }
+  const ClusterOptions target = {.data_dir = data_dir,
+                                 .member = member,
+                                 .datastore = options.datastore,
+                                 .encryption_key_file = options.cluster.encryption_key_file};
+  SKIFF_ASSIGN_OR_RETURN(const SnapshotInfo restored, Cluster::RestoreSnapshotWith(target, file));
   std::cout << "restored " << restored.objects << " objects at revision " << restored.revision
-            << " into " << data_dir << "\n";
+            << " into " << (into_etcd ? "etcd" : data_dir) << "\n";
   return absl::OkStatus();
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "apiserver/audit/audit_log.h"
 #include "apiserver/auth/role_authorizer.h"
 #include "apiserver/http/transport.h"
 #include "apiserver/metrics/collector.h"
@@ -23,6 +24,7 @@
 #include "cluster/control_plane.h"
 #include "cluster/custom_admission.h"
 #include "cluster/custom_scheduler.h"
+#include "cluster/datastore.h"
 #include "cluster/driven_client.h"
 #include "cluster/extensions.h"
 #include "cluster/gate.h"
@@ -62,7 +64,7 @@ constexpr absl::Duration kMembersMeet = absl::Minutes(2);
 class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
  public:
   explicit LocalCluster(ClusterOptions options)
-      : options_(std::move(options)), sink_(SinkFor(options_.verbosity)) {}
+      : options_(WithServerDefaults(std::move(options))), sink_(SinkFor(options_.verbosity)) {}
   ~LocalCluster() override {
     Close(/*stop_pods=*/home_ != nullptr && home_->temporary()).IgnoreError();
   }
@@ -72,9 +74,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     const auto armed = std::make_shared<std::atomic<bool>>(false);
     SKIFF_ASSIGN_OR_RETURN(apiserver::AdmissionPlugins hooks,
                            HostedAdmission(options_.extensions.admission, armed));
-    SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
-    data_dir_ = home_->path();
-    SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
+    SKIFF_RETURN_IF_ERROR(OpenFiles());
     SKIFF_RETURN_IF_ERROR(MakeLoops());
     SKIFF_RETURN_IF_ERROR(OpenControlPlane(apiserver::DefaultAdmission(std::move(hooks))));
     MakeDrivenClient();
@@ -158,6 +158,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     hosted_loop_.reset();
     front_.reset();
     loops_.reset();
+    datastore_.reset();
     home_.reset();
     // It is closed all the same.
     return absl::IsFailedPrecondition(result) ? absl::InternalError(result.message()) : result;
@@ -308,6 +309,27 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     });
   }
 
+  absl::Status OpenFiles() {
+    SKIFF_ASSIGN_OR_RETURN(keys_, store::SecretKeys::Load(options_.encryption_key_file));
+    if (const AuditOptions& audit = options_.audit; !audit.log_path.empty()) {
+      SKIFF_ASSIGN_OR_RETURN(
+          audit_log_,
+          apiserver::AuditLog::Open({audit.policy_file, audit.log_path,
+                                     int64_t{audit.max_megabytes} << 20, audit.max_backups},
+                                    Logger(sink_, "audit")));
+    }
+    SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
+    data_dir_ = home_->path();
+    if (options_.datastore.endpoints.empty()) {
+      SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
+      return absl::OkStatus();
+    }
+    SKIFF_ASSIGN_OR_RETURN(datastore_, Datastore::Join(options_, home_->path(), keys_));
+    network_ = datastore_->network();
+    identity_ = datastore_->identity();
+    return absl::OkStatus();
+  }
+
   absl::Status OpenControlPlane(apiserver::AdmissionPlugins plugins) {
     if (options_.members > 1) {
       VirtualTime* const time = virtual_time_ != nullptr ? virtual_time_ : paced_time_.get();
@@ -320,11 +342,16 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       group.plugins = std::move(plugins);
       SKIFF_ASSIGN_OR_RETURN(group.tokens, MakeTokens());
       SKIFF_ASSIGN_OR_RETURN(group_, MemberGroup::Open(std::move(group), time, sink_, &metrics_));
-      members_ = std::make_unique<cluster::Members>(group_.get(), time);
+      members_ = std::make_unique<cluster::Members>(group_.get(), time, keys_);
       return absl::OkStatus();
     }
     ControlPlaneOptions plane;
-    if (!options_.data_dir.empty()) {
+    plane.keys = keys_;
+    if (datastore_ != nullptr) {
+      plane.open_store = [this](Loop* loop) {
+        return datastore_->OpenStore(loop, keys_, Logger(sink_, "store"), &metrics_);
+      };
+    } else if (!options_.data_dir.empty()) {
       plane.store_dir = StoreOf(home_->path());
       SKIFF_RETURN_IF_ERROR(CheckDirectory(home_->path(), options_.member.has_value()));
     }
@@ -355,8 +382,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     if (options_.listen.empty() && options_.data_dir.empty()) {
       return std::make_shared<const apiserver::AccountTokens>(network_.TokenIssuer());
     }
-    SKIFF_ASSIGN_OR_RETURN(authority_, identity_ ? ApiAuthorityOfMembers(identity_->authority)
-                                                 : ApiAuthority(home_->path()));
+    const bool derived = identity_ && datastore_ == nullptr;
+    SKIFF_ASSIGN_OR_RETURN(authority_, derived ? ApiAuthorityOfMembers(identity_->authority)
+                                               : ApiAuthority(home_->path()));
     SKIFF_ASSIGN_OR_RETURN(JwtKey key, AccountTokenKey(authority_));
     // Whoever speaks to it in the clear is the admin: that is for this machine alone.
     if (!options_.listen.empty()) {
@@ -391,7 +419,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   // begun. A member that is not alone has joined a cluster that has it; virtual time settles later.
   absl::Status AwaitBootstrap() {
     const bool first_member = options_.member.has_value() && control_plane_->store().alone();
-    if (!first_member && paced_time_ == nullptr) return absl::OkStatus();
+    if (!first_member && paced_time_ == nullptr && datastore_ == nullptr) return absl::OkStatus();
     return objects_->Wait({"namespaces", "", "default"}, "create", absl::Seconds(30));
   }
   absl::Status AwaitReadyNodes() {
@@ -427,7 +455,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
 
   // One member of several learns who it is, and listens for the others.
   absl::Status Meet(ControlPlaneOptions* plane) {
-    if (!options_.member) return absl::OkStatus();
+    if (!options_.member || datastore_ != nullptr) return absl::OkStatus();
     SKIFF_ASSIGN_OR_RETURN(identity_,
                            IdentifyMember(*options_.member, home_->path(), SystemClock().Now(),
                                           Logger(sink_, "members")));
@@ -440,8 +468,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   }
   absl::Status Administer() {
     if (identity_) SKIFF_RETURN_IF_ERROR(BeginLife(&*identity_, home_->path()));
-    members_ =
-        std::make_unique<cluster::Members>(identity_, &control_plane_->store(), &loops_->clock());
+    members_ = std::make_unique<cluster::Members>(identity_, &control_plane_->store(),
+                                                  &loops_->clock(), keys_);
     if (!identity_) return absl::OkStatus();
     admin_loop_ = std::make_unique<UvExecutor>("skiff-admin");
     admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get());
@@ -626,6 +654,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   absl::StatusOr<std::shared_ptr<const apiserver::http::Access>> ApiAccess() {
     auto access = std::make_shared<apiserver::http::Access>();
     access->authorizer = authorizer_;
+    access->audit_log = audit_log_;
     if (!options_.token_auth_file.empty()) {
       SKIFF_ASSIGN_OR_RETURN(access->authenticator, ReadTokens(options_.token_auth_file));
     }
@@ -639,6 +668,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   std::unique_ptr<Home> home_;
   std::string data_dir_;  // The path of `home_`, which Close() resets.
   api::ClusterNetwork network_;
+  store::SecretKeys keys_;
+  std::shared_ptr<apiserver::AuditLog> audit_log_;
+  std::unique_ptr<Datastore> datastore_;  // Null with the embedded store.
   std::unique_ptr<Loops> loops_;
   VirtualTime* virtual_time_ = nullptr;  // The same; null in real time.
   // Of several members in real time, which share a thread.

@@ -50,7 +50,7 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Open(ControlPlaneOpt
   out->server_->SetTokens(out->options_.tokens);
   out->server_->SetNetwork(out->options_.network);
   out->server_->SetMetricsCollector(out->options_.metrics_collector);
-  if (out->options_.meet) {
+  if (out->options_.elects()) {
     out->FollowLeadership();
     return out;
   }
@@ -60,7 +60,9 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Open(ControlPlaneOpt
 }
 
 absl::StatusOr<std::unique_ptr<store::Store>> ControlPlane::OpenStore() {
+  if (options_.open_store) return options_.open_store(store_loop_.get());
   store::StoreOptions options;
+  options.keys = options_.keys;
   options.data_dir = options_.store_dir;
   options.storage = std::move(options_.storage);
   if (options_.meet) {
@@ -182,7 +184,7 @@ void ControlPlane::Pause() {
   RunOnLoop(store_loop_.get(), [] {});
   // What a majority has not answered yet may be answered as long as the store is patient.
   const absl::Duration now = store_loop_->clock().Monotonic();
-  while (!retired_.empty() && (!options_.meet || retired_.front().since < now - kPatience)) {
+  while (!retired_.empty() && (!options_.elects() || retired_.front().since < now - kPatience)) {
     retired_.pop_front();
   }
   retired_.push_back({now, std::move(control_loop_), std::move(scheduler_loop_),

@@ -39,6 +39,12 @@ struct ControlPlaneOptions {
   api::ClusterNetwork network;
   scheduler::SchedulerOptions scheduling;
   apiserver::MetricsCollector* metrics_collector = nullptr;  // Outlives the control plane.
+  store::SecretKeys keys;
+  // Opens a store that other servers share, instead of the embedded one.
+  std::function<absl::StatusOr<std::unique_ptr<store::Store>>(Loop* loop)> open_store;
+
+  // Whether the controllers run only while this one leads.
+  bool elects() const { return meet || open_store; }
 };
 
 class ControlPlane {
@@ -61,7 +67,7 @@ class ControlPlane {
   // Whether it is the only member, or the one that leads. Any thread.
   bool leads() {
     MutexLock lock(&mutex_);
-    return !options_.meet || leads_;
+    return !options_.elects() || leads_;
   }
   // Where the loops run: of one member of several, only while it leads. They neither start nor end
   // while `steady` is held.

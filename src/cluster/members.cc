@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "cluster/await.h"
+#include "cluster/datastore.h"
 #include "raft/peer_transport.h"
 #include "store/member_note.h"
 #include "store/snapshot_file.h"
@@ -29,6 +30,7 @@ absl::Status CheckDirectory(const std::string& dir, bool member) {
                      " is of a `skiff snapshot restore` that did not end: do "
                      "that again"));
   }
+  SKIFF_RETURN_IF_ERROR(CheckNotOfDatastore(dir));
   if (member) return absl::OkStatus();
   const auto identity = LoadIdentity(dir + "/member");
   if (absl::IsNotFound(identity.status())) return absl::OkStatus();
@@ -326,7 +328,8 @@ absl::StatusOr<SnapshotInfo> Members::SaveSnapshot(const std::string& path) {
           std::move(done)(store->snapshot());
         });
       }));
-  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved, store::SaveSnapshot(*present, path));
+  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved,
+                         store::SaveSnapshot(*present, path, keys_));
   return SnapshotInfo{saved.revision, saved.objects, saved.bytes};
 }
 

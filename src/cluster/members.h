@@ -45,11 +45,12 @@ class Members {
  public:
   // Both outlive it. No `self`: it is the only one, and there can be no others
   // (kFailedPrecondition).
-  Members(std::optional<MemberIdentity> self, store::Store* store, const Clock* clock)
-      : self_(std::move(self)), store_(store), clock_(clock) {}
+  Members(std::optional<MemberIdentity> self, store::Store* store, const Clock* clock,
+          store::SecretKeys keys = {})
+      : self_(std::move(self)), store_(store), clock_(clock), keys_(std::move(keys)) {}
   // Of simulated ones, of which the leading one is asked. None can be added: they are who they are.
-  Members(MemberGroup* group, VirtualTime* time)
-      : clock_(&time->clock()), group_(group), time_(time) {}
+  Members(MemberGroup* group, VirtualTime* time, store::SecretKeys keys = {})
+      : clock_(&time->clock()), keys_(std::move(keys)), group_(group), time_(time) {}
 
   absl::StatusOr<std::vector<MemberInfo>> List();
   // A learner, and the token with which it joins. kAlreadyExists: the name or address is taken.
@@ -78,6 +79,7 @@ class Members {
   const std::optional<MemberIdentity> self_;
   store::Store* const store_ = nullptr;
   const Clock* const clock_;
+  const store::SecretKeys keys_;  // For snapshots.
   MemberGroup* const group_ = nullptr;
   VirtualTime* const time_ = nullptr;
 };

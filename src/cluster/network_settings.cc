@@ -91,30 +91,31 @@ absl::StatusOr<api::ClusterNetwork> WithAddOnOptions(api::ClusterNetwork network
 
 }  // namespace
 
-absl::StatusOr<api::ClusterNetwork> ResolveNetwork(const ClusterOptions& options,
-                                                   const std::string& home) {
+absl::StatusOr<api::ClusterNetwork> NetworkOf(const ClusterOptions& options,
+                                              const std::optional<api::ClusterNetwork>& stored) {
   const api::NetworkSettings settings = {options.cluster_cidr, options.service_cidr,
                                          options.service_node_port_range, options.cluster_domain};
-  if (options.data_dir.empty()) {
-    SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, api::ClusterNetwork().With(settings));
-    return WithAddOnOptions(std::move(network), options);
-  }
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, stored
+                                                          ? KeepNetwork(*stored, settings)
+                                                          : api::ClusterNetwork().With(settings));
+  return WithAddOnOptions(std::move(network), options);
+}
+
+absl::StatusOr<api::ClusterNetwork> ResolveNetwork(const ClusterOptions& options,
+                                                   const std::string& home) {
+  if (options.data_dir.empty()) return NetworkOf(options, std::nullopt);
   if (HasStore(home)) {
     SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork stored, LoadNetwork(home));
-    SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, KeepNetwork(stored, settings));
-    return WithAddOnOptions(std::move(network), options);
+    return NetworkOf(options, stored);
   }
   SKIFF_ASSIGN_OR_RETURN(const std::optional<api::ClusterNetwork> joined,
                          JoinedNetwork(options, home));
-  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, joined
-                                                          ? KeepNetwork(*joined, settings)
-                                                          : api::ClusterNetwork().With(settings));
-  SKIFF_ASSIGN_OR_RETURN(network, WithAddOnOptions(std::move(network), options));
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, NetworkOf(options, joined));
   SKIFF_RETURN_IF_ERROR(StoreNetwork(network, home));
   return network;
 }
 
-absl::Status RestoreNetwork(const std::string& snapshot_path, const std::string& home) {
+absl::StatusOr<api::ClusterNetwork> NetworkOfSnapshot(const std::string& snapshot_path) {
   const std::string key =
       store::Key(api::ResourceOf<networkingv1::ServiceCIDR>(), "", "kubernetes");
   SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr cidr, store::FindInSnapshot(snapshot_path, key));
@@ -122,11 +123,16 @@ absl::Status RestoreNetwork(const std::string& snapshot_path, const std::string&
   if (cidr != nullptr && cidr->meta().annotations().contains(api::kNetworkAnnotation)) {
     text = cidr->meta().annotations().at(api::kNetworkAnnotation);
   }
-  const absl::StatusOr<api::ClusterNetwork> network = api::ClusterNetwork::Decode(text);
+  absl::StatusOr<api::ClusterNetwork> network = api::ClusterNetwork::Decode(text);
   SKIFF_RETURN_IF_ERROR(Annotate(
       network.status(), absl::StrCat(snapshot_path, ": annotation ", api::kNetworkAnnotation,
                                      " of ServiceCIDR kubernetes")));
-  return text.empty() ? absl::OkStatus() : StoreNetwork(*network, home);
+  return network;
+}
+
+absl::Status RestoreNetwork(const std::string& snapshot_path, const std::string& home) {
+  SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork network, NetworkOfSnapshot(snapshot_path));
+  return network.Encode().empty() ? absl::OkStatus() : StoreNetwork(network, home);
 }
 
 }  // namespace skiff::cluster

@@ -6,6 +6,7 @@
 // Threads: any; the functions block on the disk.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -24,6 +25,12 @@ namespace skiff::cluster {
 absl::StatusOr<api::ClusterNetwork> ResolveNetwork(const ClusterOptions& options,
                                                    const std::string& home);
 
+// As ResolveNetwork, for a cluster with the `stored` settings, or a new one. Touches no file.
+absl::StatusOr<api::ClusterNetwork> NetworkOf(const ClusterOptions& options,
+                                              const std::optional<api::ClusterNetwork>& stored);
+
+// Verifies the snapshot file, and returns its settings.
+absl::StatusOr<api::ClusterNetwork> NetworkOfSnapshot(const std::string& snapshot_path);
 // Verifies the snapshot file and stores its settings in the data directory `home`.
 absl::Status RestoreNetwork(const std::string& snapshot_path, const std::string& home);
 

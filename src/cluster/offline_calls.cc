@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "cluster/datastore.h"
 #include "cluster/home.h"
 #include "cluster/member_identity.h"
 #include "cluster/members.h"
@@ -16,9 +17,22 @@ namespace skiff {
 
 absl::StatusOr<SnapshotInfo> Cluster::SaveOffline(const std::string& data_dir,
                                                   const std::string& path) {
+  return SaveOfflineWith({.data_dir = data_dir}, path);
+}
+
+absl::StatusOr<SnapshotInfo> Cluster::SaveOfflineWith(const ClusterOptions& options,
+                                                      const std::string& path) {
+  SKIFF_ASSIGN_OR_RETURN(const store::SecretKeys keys,
+                         store::SecretKeys::Load(options.encryption_key_file));
   SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved,
-                         store::SaveOffline(cluster::StoreOf(data_dir), path));
+                         store::SaveOffline(cluster::StoreOf(options.data_dir), path, keys));
   return SnapshotInfo{saved.revision, saved.objects, saved.bytes};
+}
+
+absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshotWith(const ClusterOptions& options,
+                                                          const std::string& path) {
+  if (!options.datastore.endpoints.empty()) return cluster::RestoreIntoDatastore(path, options);
+  return RestoreSnapshot(path, options.data_dir, options.member);
 }
 
 absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
@@ -31,6 +45,7 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
     return absl::FailedPreconditionError(
         absl::StrCat(data_dir, " is not empty: restore into a new data directory"));
   }
+  SKIFF_RETURN_IF_ERROR(cluster::CheckNotOfDatastore(data_dir));
   raft::MemberId id = 1;
   std::string note;
   std::optional<cluster::MemberIdentity> identity;

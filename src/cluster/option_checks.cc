@@ -37,10 +37,27 @@ absl::Status CheckMembers(const ClusterOptions& options) {
   return absl::OkStatus();
 }
 
+absl::Status CheckAudit(const AuditOptions& audit) {
+  if (audit.policy_file.empty() != audit.log_path.empty()) {
+    return absl::InvalidArgumentError("option audit: it needs both a policy file and a log path");
+  }
+  if (audit.max_megabytes >= 0 && audit.max_backups >= 1 && audit.max_backups <= 1000) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "option audit: the size must not be negative, and 1 to 1000 backups must be kept");
+}
+
 }  // namespace
 
 absl::Status CheckOptions(const ClusterOptions& options) {
   SKIFF_RETURN_IF_ERROR(node::ParseEvictionThresholds(options.eviction_hard).status());
+  SKIFF_RETURN_IF_ERROR(CheckAudit(options.audit));
+  if (!options.datastore.endpoints.empty() &&
+      (options.data_dir.empty() || options.clock == ClockKind::kVirtual)) {
+    return absl::InvalidArgumentError(
+        "option datastore: it needs a data directory and a real clock");
+  }
   if (options.nodes < 0 || options.nodes > 1000) {
     return absl::InvalidArgumentError(
         absl::StrCat("option nodes: ", options.nodes, " is not from 0 to 1000"));

@@ -118,6 +118,13 @@ class Process:
         self.process.stdout.close()
         assert code == 0 or how == signal.SIGKILL, f"{code}: {self.log()}"
 
+    def failure(self, *words):
+        """Runs a command that is expected to fail, and returns its last line."""
+        self.launch(*words)
+        printed, _ = self.process.communicate(timeout=PATIENCE)
+        assert (self.process.returncode, printed) == (1, ""), self.log()
+        return self.log().splitlines()[-1]
+
     def kill(self):
         if self.process is not None:
             self.stop(signal.SIGKILL)
@@ -142,6 +149,9 @@ class Server(Process):
                                    base64.b64decode(user["client-key-data"]))
         self.api = Api(self.address, self.admin_pem, enter=self.enter)
         return self
+
+    def refusal(self, *flags):
+        return self.failure(*self.words, *flags)
 
     def skiff(self, *words):
         return subprocess.run([SKIFF, *words, "--data-dir", self.data], check=True, text=True,
@@ -170,10 +180,7 @@ class Worker(Process):
 
     def refusal(self, *flags):
         """Runs a worker that is expected to fail, and returns its last line."""
-        self.launch("node", *self.flags, *flags)
-        printed, _ = self.process.communicate(timeout=PATIENCE)
-        assert (self.process.returncode, printed) == (1, ""), self.log()
-        return self.log().splitlines()[-1]
+        return self.failure("node", *self.flags, *flags)
 
     def identity(self):
         return json.loads((self.data / "worker/identity.json").read_text())

@@ -19,6 +19,7 @@ from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
 from .results import ExecResult, JobOutput
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
+from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
 from .worker import Worker, create_join_token
 
@@ -29,7 +30,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
            "Worker", "create_join_token",
-           "Dashboard",
+           "Audit", "Dashboard", "Datastore",
            "Client", "ExecResult", "Job", "JobOutput", "connect",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",

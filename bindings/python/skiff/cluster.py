@@ -18,6 +18,7 @@ from .members import Member, Members, set_member
 from .objects import UserObjects
 from .results import ContainerResult as ContainerResult
 from .results import JobResult as JobResult
+from .server_options import Audit, Datastore, set_server_options
 from .streams import LogStream, Watch
 
 
@@ -72,6 +73,9 @@ class Cluster(Members, Embedded):
     eviction_hard: node-pressure thresholds, as in "memory.available<100Mi"; None: no eviction.
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
 
+    datastore: keeps the objects in etcd; needs a data_dir.  encryption_key_file: the keys that
+    encrypt Secrets at rest.  audit: the policy and the file of an audit log.
+
     Any thread may call, any number at once; the interpreter's lock is not held meanwhile, and waits
     heed Ctrl-C. A timeout is in seconds, None being for ever; when it has passed, TimeoutError says
     what the object is like instead. Failures are SkiffErrors, one class a code.
@@ -91,7 +95,10 @@ class Cluster(Members, Embedded):
                  devices: str | os.PathLike[str] | None = None, direct_routing: bool = False,
                  disable: str | Iterable[str] = (), load_balancer_pool: str | None = None,
                  schedulers: Iterable[scheduling.Scheduler] = (),
-                 scheduling_strategy: str | None = None, eviction_hard: str | None = None):
+                 scheduling_strategy: str | None = None, eviction_hard: str | None = None,
+                 datastore: Datastore | None = None,
+                 encryption_key_file: str | os.PathLike[str] | None = None,
+                 audit: Audit | None = None):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -124,6 +131,7 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_direct_routing(options, int(direct_routing))
             lib.skiff_options_set_eviction_hard(options, _text(eviction_hard))
             set_member(options, member)
+            set_server_options(options, datastore, encryption_key_file, audit)
             set_options(options, clock, seed, permute_order, controllers_off, members)
             callbacks = extend.add(options, controllers, admission, runtimes)
             scheduling.add(options, schedulers, callbacks)

@@ -1,16 +1,18 @@
 """Control planes of several members, and snapshots in files."""
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import json
 import os
 from dataclasses import dataclass
-from typing import Any, Dict, List
+from typing import Any, Dict, Iterator, List
 
 from . import errors
 from ._arguments import text
 from ._library import lib, take
 from .objects import Objects
+from .server_options import Datastore, path_text, set_server_options
 
 
 @dataclass(frozen=True)
@@ -92,33 +94,43 @@ class Members(Objects):
         return self._ask(lib.skiff_snapshot_save, text(os.fsencode(path)))
 
 
-def save_offline(data_dir: str | os.PathLike[str],
-                 path: str | os.PathLike[str]) -> Dict[str, int]:
-    """A snapshot of a data directory that no process has open: of a member whose majority is lost,
-    all that it knows, acknowledged or not."""
-    out, error = ctypes.c_void_p(), ctypes.c_void_p()
-    errors.check(lib.skiff_snapshot_save_offline(text(os.fsencode(data_dir)),
-                                                 text(os.fsencode(path)), ctypes.byref(out),
-                                                 ctypes.byref(error)), error)
-    return json.loads(take(out))
-
-
-def restore_snapshot(path: str | os.PathLike[str], data_dir: str | os.PathLike[str],
-                     member: Member | None = None) -> Dict[str, int]:
-    """Makes a new data directory that of a cluster with what a snapshot holds; with `member`, the
-    first of a control plane of several. DataLossError: the file is damaged, and where."""
-    where = [text(os.fsencode(path)), text(os.fsencode(data_dir))]
-    out, error = ctypes.c_void_p(), ctypes.c_void_p()
+@contextlib.contextmanager
+def _options_for(data_dir: str | os.PathLike[str] | None) -> Iterator[ctypes.c_void_p]:
     options = ctypes.c_void_p(lib.skiff_options_new())
     if not options.value:
         raise MemoryError
     try:
-        lib.skiff_options_set_data_dir(options, where[1])
-        set_member(options, member)
-        code = lib.skiff_snapshot_restore(where[0], options, ctypes.byref(out),
-                                          ctypes.byref(error))
+        lib.skiff_options_set_data_dir(options, path_text(data_dir))
+        yield options
     finally:
         lib.skiff_options_free(ctypes.byref(options))
+
+
+def save_offline(data_dir: str | os.PathLike[str], path: str | os.PathLike[str],
+                 encryption_key_file: str | os.PathLike[str] | None = None) -> Dict[str, int]:
+    """A snapshot of a data directory that no process has open: of a member whose majority is lost,
+    all that it knows, acknowledged or not."""
+    out, error = ctypes.c_void_p(), ctypes.c_void_p()
+    with _options_for(data_dir) as options:
+        set_server_options(options, None, encryption_key_file, None)
+        code = lib.skiff_snapshot_save_offline_with(options, path_text(path), ctypes.byref(out),
+                                                    ctypes.byref(error))
+    errors.check(code, error)
+    return json.loads(take(out))
+
+
+def restore_snapshot(path: str | os.PathLike[str], data_dir: str | os.PathLike[str] | None = None,
+                     member: Member | None = None, datastore: Datastore | None = None,
+                     encryption_key_file: str | os.PathLike[str] | None = None) -> Dict[str, int]:
+    """Makes a new data directory that of a cluster with what a snapshot holds; with `member`, the
+    first of a control plane of several. With `datastore`, the cluster is made in etcd instead.
+    DataLossError: the file is damaged, and where."""
+    out, error = ctypes.c_void_p(), ctypes.c_void_p()
+    with _options_for(data_dir) as options:
+        set_member(options, member)
+        set_server_options(options, datastore, encryption_key_file, None)
+        code = lib.skiff_snapshot_restore(path_text(path), options, ctypes.byref(out),
+                                          ctypes.byref(error))
     errors.check(code, error)
     return json.loads(take(out))
 

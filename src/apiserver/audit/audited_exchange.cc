@@ -128,6 +128,9 @@ class AuditedExchange final : public Exchange,
   size_t queued_bytes() const override { return inner_->queued_bytes(); }
   void OnTaken(std::function<void()> callback) override { inner_->OnTaken(std::move(callback)); }
   void OnClose(std::function<void()> callback) override { inner_->OnClose(std::move(callback)); }
+  void Observe(const std::shared_ptr<AnswerObserver>& observer) override {
+    inner_->Observe(observer);
+  }
 
   void Send(Response response) override {
     if (NoteResponse(&response, response.status)) {
