@@ -1,4 +1,4 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc compose/*.cc)
 add_executable(skiff ${sources})
 target_compile_options(skiff PRIVATE ${SKIFF_WARNINGS})
 target_compile_definitions(skiff PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")

@@ -5,6 +5,7 @@
 
 #include "cli/arguments.h"
 #include "cli/commands.h"
+#include "cli/compose/compose.h"
 #include "cli/dashboard.h"
 #include "cli/images.h"
 #include "cli/node.h"
@@ -37,6 +38,7 @@ struct Arguments {
   skiff::cli::WaitOptions wait;
   std::vector<std::string> after_dashes;  // Of `run`, as they were given.
   skiff::cli::ImageOptions image;
+  skiff::cli::compose::Options compose;
   std::string data_dir;
   std::string file;
   std::string name;
@@ -381,6 +383,41 @@ void AddImages(CLI::App& app, Arguments& args) {
       ->add_flag("-a,--all", args.image.all, "Also the unused images that were loaded from files");
 }
 
+void AddCompose(CLI::App& app, Arguments& args) {
+  namespace compose = skiff::cli::compose;
+  compose::Options& options = args.compose;
+  CLI::App* root = AddClient(app, args, "compose", "Run the services of a Compose file");
+  root->require_subcommand(1);
+  const auto add_list = [root](const char* names, std::vector<std::string>& to, const char* text) {
+    root->add_option(names, to, text)->allow_extra_args(false);
+  };
+  add_list("-f,--file", options.project.files, "A Compose file; default: compose.yaml");
+  add_list("--env-file", options.project.env_files, "Variables to interpolate; default: .env");
+  add_list("--profile", options.project.profiles, "A profile to enable");
+  root->add_option("-p,--project-name", options.project.name, "Default: the directory's name");
+  const auto add = [&args, root](const char* name, const char* description, auto* run) {
+    CLI::App* command = root->add_subcommand(name, description)->fallthrough();
+    command->callback([&args, run] { args.result = Report(run(args.common, args.compose)); });
+    return command;
+  };
+  CLI::App* up = add("up", "Create or update the services, and follow their logs", compose::Up);
+  up->add_flag("-d,--detach", options.detach, "Return when the services have started");
+  up->add_flag("--build", options.build, "Build images even if they exist");
+  up->add_flag("--remove-orphans", options.remove_orphans, "Remove services that the file lacks");
+  up->add_option("--data-dir", options.data_dir,
+                 "For built images; default: the running cluster's");
+  up->add_option("--timeout", options.timeout, "How long to wait for each service");
+  CLI::App* down = add("down", "Remove the services", compose::Down);
+  down->add_flag("-v,--volumes", options.volumes, "Also delete the named volumes and their data");
+  down->add_option("--timeout", options.timeout, "How long to wait for the pods to stop");
+  add("ps", "List the pods", compose::Ps);
+  CLI::App* logs = add("logs", "Print the output of the services", compose::Logs);
+  logs->add_flag("-f,--follow", options.follow, "Keep printing new lines");
+  logs->add_option("--tail", options.tail, "Only the last lines of each pod");
+  logs->add_option("service", options.services, "Default: all");
+  add("convert", "Print the Kubernetes manifests", compose::PrintManifests);
+}
+
 void AddConvert(CLI::App& app, Arguments& args) {
   CLI::App* convert = app.add_subcommand("convert", "Print objects in another encoding");
   convert->add_option("-o,--output", args.encoding, "json, yaml or protobuf")
@@ -479,6 +516,7 @@ int main(int argc, char** argv) {
       AddClient(app, args, "dashboard", "Serve the web dashboard and print a login link"),
       &args.common, [&args](const absl::Status& status) { args.result = Report(status); });
   AddImages(app, args);
+  AddCompose(app, args);
   AddConvert(app, args);
   AddHost(app, args);
   ShowDefaults(&app);

@@ -1,0 +1,53 @@
+// Converts a Compose project to Kubernetes objects; docs/compose.md has the mapping.
+//
+// Threads: any. It reads the files that the project names.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "api/json_value.h"
+#include "cli/compose/project.h"
+
+namespace skiff::cli::compose {
+
+inline constexpr char kProjectLabel[] = "com.docker.compose.project";
+inline constexpr char kServiceLabel[] = "com.docker.compose.service";
+
+struct Build {
+  std::string image;      // The name to give it, in its long form.
+  bool may_pull = false;  // The service has `image`, too.
+  std::string context;
+  std::string dockerfile;
+  std::string target;
+  std::vector<std::string> arguments;  // "NAME=VALUE"
+};
+
+struct Dependency {
+  std::string service;
+  std::string condition;  // service_started, service_healthy or service_completed_successfully.
+};
+
+struct Service {
+  std::string name;  // Of its objects: a DNS label.
+  std::optional<Build> build;
+  std::vector<Dependency> dependencies;
+  std::vector<api::JsonValue> objects;  // The last is its Deployment, DaemonSet or Job.
+};
+
+struct Conversion {
+  std::vector<api::JsonValue> shared_objects;  // Claims, Secrets and ConfigMaps.
+  std::vector<Service> services;               // Each after those that it depends on.
+  std::vector<std::string> warnings;
+};
+
+// kInvalidArgument names the key that is wrong.
+absl::StatusOr<Conversion> ConvertProject(const Project& project, const std::string& name_space);
+
+// `name` in lower case with dashes for other characters, and beginning with a letter.
+std::string DnsLabelOf(absl::string_view name);
+
+}  // namespace skiff::cli::compose

@@ -1,0 +1,181 @@
+#include "cli/compose/deployed_project.h"
+
+#include <csignal>
+#include <iostream>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "api/time.h"
+#include "base/clock.h"
+#include "base/status.h"
+#include "cli/compose/conversion.h"
+
+namespace skiff::cli::compose {
+namespace {
+
+using api::JsonValue;
+
+constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
+
+const std::string& LabelOf(const JsonValue& object, absl::string_view key) {
+  return MemberOf(MemberOf(object, "metadata"), "labels").TextOf(key);
+}
+
+std::string Waiting(const JsonValue& cause) {
+  const std::string& message = cause.TextOf("message");
+  return absl::StrCat("waiting (", cause.TextOf("reason"), message.empty() ? "" : ": ", message,
+                      ")");
+}
+
+}  // namespace
+
+std::string NamespaceOf(const Common& common, const Project& project) {
+  const std::string& given = common.kubeconfig.name_space;
+  return given.empty() ? DnsLabelOf(project.name) : given;
+}
+
+bool SleepUnlessInterrupted(absl::Duration duration) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  const timespec pause = absl::ToTimespec(duration);
+  return sigtimedwait(&signals, nullptr, &pause) < 0;
+}
+
+const std::string& NameOf(const JsonValue& object) {
+  return MemberOf(object, "metadata").TextOf("name");
+}
+
+const std::string& ServiceOf(const JsonValue& object) { return LabelOf(object, kServiceLabel); }
+
+std::string StateOf(const JsonValue& pod) {
+  const JsonValue& status = MemberOf(pod, "status");
+  if (!MemberOf(pod, "metadata").TextOf("deletionTimestamp").empty()) return "stopping";
+  for (const JsonValue& init : MemberOf(status, "initContainerStatuses").items()) {
+    const JsonValue& waiting = MemberOf(MemberOf(init, "state"), "waiting");
+    if (!waiting.is_null()) return Waiting(waiting);
+  }
+  for (const JsonValue& container : MemberOf(status, "containerStatuses").items()) {
+    const JsonValue& state = MemberOf(container, "state");
+    if (const JsonValue* ended = state.Find("terminated")) {
+      return absl::StrCat("exited (", ended->TextOf("exitCode"), ")");
+    }
+    if (const JsonValue* waiting = state.Find("waiting")) return Waiting(*waiting);
+    const JsonValue& spec = MemberOf(MemberOf(pod, "spec"), "containers").items().at(0);
+    if (spec.Find("readinessProbe") == nullptr) return "running";
+    return MemberOf(container, "ready").boolean() ? "running (healthy)" : "running (not healthy)";
+  }
+  if (!status.TextOf("reason").empty()) return Waiting(status);
+  for (const JsonValue& condition : MemberOf(status, "conditions").items()) {
+    if (condition.TextOf("status") == "False") return Waiting(condition);
+  }
+  return "waiting";
+}
+
+absl::StatusOr<DeployedProject> DeployedProject::Open(const Common& common,
+                                                      const Project& project) {
+  SKIFF_ASSIGN_OR_RETURN(Session session, Session::Open(common));
+  return DeployedProject(std::move(session), DnsLabelOf(project.name),
+                         NamespaceOf(common, project));
+}
+
+absl::StatusOr<std::string> DeployedProject::PathOf(const std::string& kind,
+                                                    const std::string& name) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<ResourceType> types, session_.Resolve(kind));
+  return types.at(0).Path(name_space_, name);
+}
+
+absl::StatusOr<std::vector<JsonValue>> DeployedProject::List(const std::string& kind,
+                                                             const std::string& service) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf(kind));
+  std::string selector = absl::StrCat(kProjectLabel, "=", name_);
+  if (!service.empty()) absl::StrAppend(&selector, ",", kServiceLabel, "=", service);
+  SKIFF_ASSIGN_OR_RETURN(const JsonValue list,
+                         session_.client().GetJson(path + "?labelSelector=" + Escape(selector)));
+  std::vector<JsonValue> out = MemberOf(list, "items").items();
+  for (JsonValue& object : out) object.Member("kind") = JsonValue::String(kind);
+  return out;
+}
+
+absl::Status DeployedProject::CreateNamespace() {
+  // A user who may not read or create namespaces may still be allowed to use this one.
+  const std::string path = "/api/v1/namespaces";
+  if (!absl::IsNotFound(session_.client().GetJson(path + "/" + Escape(name_space_)).status())) {
+    return absl::OkStatus();
+  }
+  const std::string body = R"({"metadata":{"name":)" + api::JsonString(name_space_) + "}}";
+  return session_.client().Call("POST", path, body).status();
+}
+
+absl::Status DeployedProject::Apply(const JsonValue& object) {
+  const std::string label = absl::StrCat(object.TextOf("kind"), " ", NameOf(object));
+  SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf(object.TextOf("kind"), NameOf(object)));
+  const absl::StatusOr<JsonValue> live = session_.client().GetJson(path);
+  if (live.ok() && LabelOf(*live, kProjectLabel) != name_) {
+    return absl::AlreadyExistsError(absl::StrCat(
+        label, " in namespace ", name_space_,
+        " does not belong to this project: choose another namespace with -n, or mark it external"));
+  }
+  // A claim may have been enlarged, and cannot shrink.
+  if (live.ok() && object.TextOf("kind") == "PersistentVolumeClaim") return absl::OkStatus();
+  const auto reply =
+      session_.client().Call("PATCH", path + "?fieldManager=skiff-compose&force=true",
+                             object.ToString(), "application/apply-patch+yaml");
+  return Annotate(reply.status(), label);
+}
+
+absl::Status DeployedProject::Delete(const JsonValue& object) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf(object.TextOf("kind"), NameOf(object)));
+  const auto reply = session_.client().Call("DELETE", path + "?propagationPolicy=Background");
+  return absl::IsNotFound(reply.status()) ? absl::OkStatus() : reply.status();
+}
+
+absl::Status DeployedProject::Await(absl::Duration timeout,
+                                    absl::FunctionRef<absl::StatusOr<std::string>()> obstacle) {
+  const SystemClock clock;
+  const absl::Duration deadline = clock.Monotonic() + timeout;
+  while (true) {
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, obstacle());
+    if (text.empty()) return absl::OkStatus();
+    if (clock.Monotonic() > deadline) {
+      return absl::DeadlineExceededError(
+          absl::StrCat(text, " after ", absl::FormatDuration(timeout)));
+    }
+    if (!SleepUnlessInterrupted(kPollInterval)) return absl::CancelledError("interrupted: " + text);
+  }
+}
+
+absl::Status DeployedProject::PrintNewLogs(const std::vector<std::string>& services, int64_t tail) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> pods, List("Pod"));
+  for (const JsonValue& pod : pods) {
+    if (!services.empty() && !absl::c_linear_search(services, ServiceOf(pod))) continue;
+    SKIFF_ASSIGN_OR_RETURN(std::string path, PathOf("Pod", NameOf(pod)));
+    absl::StrAppend(&path, "/log?timestamps=true&container=", ServiceOf(pod));
+    LogPosition& position = logs_[NameOf(pod)];
+    if (position.lines > 0)
+      absl::StrAppend(&path, "&sinceTime=", Escape(api::FormatTime(position.time)));
+    if (position.lines == 0 && tail >= 0) absl::StrAppend(&path, "&tailLines=", tail);
+    const auto reply = session_.client().Call("GET", path, "", "application/json", "*/*");
+    // The container has not started yet, or the pod is gone.
+    if (absl::IsInvalidArgument(reply.status()) || absl::IsNotFound(reply.status())) continue;
+    SKIFF_RETURN_IF_ERROR(reply.status());
+    int repeated = position.lines;
+    for (const absl::string_view line : absl::StrSplit(reply->body, '\n', absl::SkipEmpty())) {
+      const std::pair<std::string, std::string> parts =
+          absl::StrSplit(line, absl::MaxSplits(' ', 1));
+      absl::Time time;
+      if (!absl::ParseTime(absl::RFC3339_full, parts.first, &time, nullptr)) continue;
+      if (time < position.time || (time == position.time && repeated-- > 0)) continue;
+      position = {time, time == position.time ? position.lines + 1 : 1};
+      if (position.lines == 1) repeated = 0;
+      std::cout << ServiceOf(pod) << " | " << parts.second << "\n";
+    }
+  }
+  std::cout << std::flush;
+  return absl::OkStatus();
+}
+
+}  // namespace skiff::cli::compose

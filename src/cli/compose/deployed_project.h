@@ -1,0 +1,63 @@
+// The objects of a Compose project in a cluster.
+//
+// Threads: one at a time; the calls block.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "cli/compose/compose.h"
+#include "cli/session.h"
+
+namespace skiff::cli::compose {
+
+// The namespace given with -n, or else the project's name.
+std::string NamespaceOf(const Common& common, const Project& project);
+
+// Sleeps. Returns false once SIGINT or SIGTERM has come; from the first call on, they do not end
+// the process.
+bool SleepUnlessInterrupted(absl::Duration duration);
+
+class DeployedProject {
+ public:
+  static absl::StatusOr<DeployedProject> Open(const Common& common, const Project& project);
+
+  const std::string& name_space() const { return name_space_; }
+
+  // The project's objects of one kind, of one service unless that is empty. Each has its `kind`.
+  absl::StatusOr<std::vector<api::JsonValue>> List(const std::string& kind,
+                                                   const std::string& service = "");
+  absl::Status CreateNamespace();
+  // Server-side apply. kAlreadyExists: an object of that name is not the project's.
+  absl::Status Apply(const api::JsonValue& object);
+  absl::Status Delete(const api::JsonValue& object);
+  // Waits until `obstacle` returns "". After `timeout`, the error has its last text.
+  static absl::Status Await(absl::Duration timeout,
+                            absl::FunctionRef<absl::StatusOr<std::string>()> obstacle);
+
+  // Prints the log lines that earlier calls have not, each after its service's name.
+  absl::Status PrintNewLogs(const std::vector<std::string>& services, int64_t tail);
+
+ private:
+  struct LogPosition {
+    absl::Time time = absl::InfinitePast();
+    int lines = 0;  // How many lines with this time were printed.
+  };
+  DeployedProject(Session session, std::string name, std::string name_space)
+      : session_(std::move(session)), name_(std::move(name)), name_space_(std::move(name_space)) {}
+  absl::StatusOr<std::string> PathOf(const std::string& kind, const std::string& name = "");
+
+  Session session_;
+  std::string name_;
+  std::string name_space_;
+  std::map<std::string, LogPosition> logs_;  // By pod.
+};
+
+const std::string& NameOf(const api::JsonValue& object);
+const std::string& ServiceOf(const api::JsonValue& object);
+// "running", "running (healthy)", "exited (1)", "waiting (ErrImagePull: ...)" and so on.
+std::string StateOf(const api::JsonValue& pod);
+
+}  // namespace skiff::cli::compose

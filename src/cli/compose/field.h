@@ -1,0 +1,73 @@
+// Typed access to a Compose document. It remembers which keys were read, so that every key that the
+// conversion does not honour gets a warning. A wrong value records an error and reads as absent.
+//
+// Threads: one at a time.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "api/json_value.h"
+
+namespace skiff::cli::compose {
+
+struct Findings {
+  absl::Status error;  // The first.
+  std::vector<std::string> warnings;
+  std::set<const api::JsonValue*> read;
+  std::set<const api::JsonValue*> skipped;
+};
+
+class Field {
+ public:
+  // Both outlive the field and the fields below it.
+  Field(const api::JsonValue& document, Findings* findings) : Field(&document, "", "", findings) {}
+
+  const std::string& key() const { return key_; }
+  explicit operator bool() const { return value_ != nullptr && !value_->is_null(); }
+  bool is_text() const { return *this && value_->is_string(); }
+  bool is_mapping() const { return *this && value_->is_object(); }
+
+  Field operator[](const std::string& key) const;
+  // Whether a mapping has the key, possibly with a null value.
+  bool Has(const std::string& key) const { return *this && value_->Find(key) != nullptr; }
+  std::vector<Field> Entries() const;
+  // The entries that had not been read before.
+  std::vector<Field> Unread() const;
+  // A single text counts as a list of one.
+  std::vector<Field> Items() const;
+
+  std::string Text(const std::string& otherwise = "") const;
+  bool Bool(bool otherwise = false) const;
+  std::optional<int32_t> Count() const;
+  std::optional<int64_t> Bytes() const;    // "512m", "1.5G"
+  std::optional<int64_t> Millis() const;   // Of a decimal number: "0.5" gives 500.
+  std::optional<int32_t> Seconds() const;  // Of a duration such as "1m30s", rounded up.
+  std::vector<std::string> Words() const;  // A list, or a command line.
+
+  void Fail(absl::string_view problem) const;
+  void Note(absl::string_view problem) const;  // A warning.
+  void Warn(absl::string_view problem) const;  // A warning that covers the keys below.
+  // The keys below get no warning.
+  void Skip() const { findings_->skipped.insert(value_); }
+  // Warns of each key at or below this field that has not been read.
+  void WarnOfUnread() const;
+
+ private:
+  Field(const api::JsonValue* value, std::string key, std::string path, Findings* findings)
+      : value_(value), key_(std::move(key)), path_(std::move(path)), findings_(findings) {}
+  Field Child(const api::JsonValue* value, const std::string& key) const;
+  std::optional<int64_t> Scaled(absl::string_view number, double factor, const char* wanted) const;
+
+  const api::JsonValue* value_;  // Null if the key is absent.
+  std::string key_;
+  std::string path_;
+  Findings* findings_;
+};
+
+}  // namespace skiff::cli::compose

@@ -1,0 +1,236 @@
+// The ports, DNS names and networks of a Compose service.
+#include <set>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "api/int_or_string.h"
+#include "cli/compose/parts.h"
+#include "k8s.io/api/networking/v1/generated.pb.h"
+
+namespace skiff::cli::compose {
+namespace {
+
+struct Port {
+  std::string protocol;
+  int target = 0;
+  int published = 0;  // 0: any free port.
+  std::string host_ip;
+  auto operator<=>(const Port&) const = default;
+};
+
+// Of "80" or "80-89". An empty text gives no ports.
+std::vector<int> PortRange(const Field& field, const std::string& text) {
+  constexpr int kLastPort = 65535;
+  const std::vector<std::string> ends = absl::StrSplit(text, absl::MaxSplits('-', 1));
+  int first = 0;
+  int last = 0;
+  std::vector<int> out;
+  if (absl::SimpleAtoi(ends.front(), &first) && absl::SimpleAtoi(ends.back(), &last) &&
+      first <= last && last <= kLastPort) {
+    for (int port = first; port <= last; ++port) out.push_back(port);
+  } else if (!text.empty()) {
+    field.Fail(absl::StrCat("\"", text, "\" is not a port or a range of ports"));
+  }
+  return out;
+}
+
+// Removes the text after the last `separator`, with it, or else all of the text.
+std::string TakeLast(std::string* text, char separator) {
+  const size_t at = text->rfind(separator);
+  std::string out = text->substr(at + 1);
+  text->resize(at == std::string::npos ? 0 : at);
+  return out;
+}
+
+void AddPorts(const Field& item, std::set<Port>* ports) {
+  std::string host_ip = item.is_mapping() ? item["host_ip"].Text() : item.Text();
+  std::string protocol = item.is_mapping() ? item["protocol"].Text("tcp") : "tcp";
+  if (!item.is_mapping() && absl::StrContains(host_ip, '/')) protocol = TakeLast(&host_ip, '/');
+  const std::vector<int> targets =
+      PortRange(item, item.is_mapping() ? item["target"].Text() : TakeLast(&host_ip, ':'));
+  const std::vector<int> published =
+      PortRange(item, item.is_mapping() ? item["published"].Text() : TakeLast(&host_ip, ':'));
+  absl::AsciiStrToUpper(&protocol);
+  if (protocol != "TCP" && protocol != "UDP") return item.Fail("the protocol must be tcp or udp");
+  if (targets.empty() || targets[0] == 0) return item.Fail("the container's port is missing");
+  if (targets.size() > 1 && !published.empty() && published.size() != targets.size()) {
+    return item.Fail("the two ranges differ in size");
+  }
+  if (absl::StrContains(host_ip, ':')) return item.Warn("IPv6 is not supported; it is ignored");
+  for (size_t i = 0; i < targets.size(); ++i) {
+    ports->insert({protocol, targets[i], published.empty() ? 0 : published[i],
+                   host_ip == "0.0.0.0" ? "" : host_ip});
+  }
+}
+
+corev1::Service ServiceFor(const std::string& service, const Context& context) {
+  corev1::Service out;
+  for (const auto& [key, value] : context.Labels(service)) {
+    (*out.mutable_spec()->mutable_selector())[key] = value;
+  }
+  return out;
+}
+
+// Returns the ports that can be reached from outside.
+std::set<Port> PublishPorts(const Field& service, bool replicated, const Context& context,
+                            corev1::Container* container, std::vector<api::JsonValue>* objects) {
+  const std::string name = DnsLabelOf(service.key());
+  std::set<Port> ports;
+  std::set<Port> exposed;
+  for (const Field& item : service["ports"].Items()) AddPorts(item, &ports);
+  for (const Field& item : service["expose"].Items()) AddPorts(item, &exposed);
+  const auto declare = [container](const Port& port) {
+    corev1::ContainerPort* out = container->add_ports();
+    out->set_container_port(port.target);
+    out->set_protocol(port.protocol);
+    return out;
+  };
+  std::map<std::string, corev1::Service> by_type;
+  for (const Port& port : ports) {
+    exposed.erase({port.protocol, port.target});
+    if (port.published != 0 && !replicated) {
+      declare(port)->set_host_port(port.published);
+      if (!port.host_ip.empty()) container->mutable_ports()->rbegin()->set_host_ip(port.host_ip);
+      continue;
+    }
+    // A Service listens on every address, which would expose more than the file asks for.
+    if (!port.host_ip.empty()) {
+      service["ports"].Fail("a host address needs a fixed published port and a single replica");
+    }
+    const char* const type = port.published != 0 ? "LoadBalancer" : "NodePort";
+    corev1::Service& object = by_type.try_emplace(type, ServiceFor(name, context)).first->second;
+    object.mutable_spec()->set_type(type);
+    corev1::ServicePort* out = object.mutable_spec()->add_ports();
+    out->set_port(port.published != 0 ? port.published : port.target);
+    out->set_name(absl::StrCat(absl::AsciiStrToLower(port.protocol), "-", out->port()));
+    out->set_protocol(port.protocol);
+    *out->mutable_target_port() = api::IntValue(port.target);
+  }
+  for (const Port& port : exposed) declare(port);
+  for (auto& [type, object] : by_type) {
+    const char* const suffix = type == "NodePort" ? "-ports" : "-published";
+    objects->push_back(context.Manifest(name + suffix, name, &object));
+  }
+  return ports;
+}
+
+// A headless Service resolves to the pods themselves, so that every port works.
+void AddNames(const Field& service, const std::vector<Field>& services, const Context& context,
+              std::vector<api::JsonValue>* objects) {
+  const std::string own = DnsLabelOf(service.key());
+  std::set<std::string> names = {own};
+  const auto add = [&names](const Field& field, const std::string& name) {
+    if (name.empty()) return;
+    const std::string label = *names.insert(DnsLabelOf(name)).first;
+    if (absl::EqualsIgnoreCase(label, name)) return;
+    field.Note(
+        absl::StrCat("\"", name, "\" is not a DNS label; other services find it as ", label));
+  };
+  add(service, service.key());
+  for (const char* key : {"container_name", "hostname"}) add(service[key], service[key].Text());
+  for (const Field& network : service["networks"].Entries()) {
+    for (const Field& alias : network["aliases"].Items()) add(alias, alias.Text());
+  }
+  for (const Field& other : services) {
+    if (other.key() != service.key()) names.erase(DnsLabelOf(other.key()));
+  }
+  for (const std::string& name : names) {
+    corev1::Service object = ServiceFor(own, context);
+    object.mutable_spec()->set_cluster_ip("None");
+    object.mutable_spec()->set_publish_not_ready_addresses(true);
+    objects->push_back(context.Manifest(name, own, &object));
+  }
+}
+
+std::set<std::string> NetworksOf(const Field& service, const Context& context) {
+  std::set<std::string> out;
+  const Field all = context.root["networks"];
+  for (const Field& network : service["networks"].Entries()) {
+    if (!all.Has(network.key()) && network.key() != "default") {
+      network.Fail("it is not defined under networks");
+    }
+    out.insert(network.key());
+  }
+  if (out.empty()) out.insert("default");
+  for (const std::string& name : out) {
+    const std::string driver = all[name]["driver"].Text("bridge");
+    if (driver != "bridge" && driver != "overlay") all[name]["driver"].Warn("it is ignored");
+  }
+  return out;
+}
+
+// Adds a policy if some service shares no network with this one.
+void IsolateNetworks(const Field& service, const std::vector<Field>& services,
+                     const std::set<Port>& published, const Context& context,
+                     std::vector<api::JsonValue>* objects) {
+  const std::string name = DnsLabelOf(service.key());
+  const std::set<std::string> own = NetworksOf(service, context);
+  networkingv1::NetworkPolicy policy;
+  const auto select = [&context](const std::string& which, metav1::LabelSelector* selector) {
+    for (const auto& [key, value] : context.Labels(which)) {
+      (*selector->mutable_match_labels())[key] = value;
+    }
+  };
+  select(name, policy.mutable_spec()->mutable_pod_selector());
+  networkingv1::NetworkPolicyIngressRule* peers = policy.mutable_spec()->add_ingress();
+  for (const Field& other : services) {
+    const auto is_own = [&own](const std::string& network) { return own.contains(network); };
+    if (absl::c_none_of(NetworksOf(other, context), is_own)) continue;
+    select(DnsLabelOf(other.key()), peers->add_from()->mutable_pod_selector());
+  }
+  if (static_cast<size_t>(peers->from_size()) == services.size()) return;
+  for (const Port& port : published) {
+    networkingv1::NetworkPolicyPort* open = policy.mutable_spec()->add_ingress()->add_ports();
+    open->set_protocol(port.protocol);
+    *open->mutable_port() = api::IntValue(port.target);
+  }
+  objects->push_back(context.Manifest(name, name, &policy));
+}
+
+void AddExtraHosts(const Field& hosts, corev1::PodSpec* spec) {
+  for (const Field& item : hosts.is_mapping() ? hosts.Entries() : hosts.Items()) {
+    const std::string text = item.key().empty() ? item.Text() : item.key() + "=" + item.Text();
+    const std::vector<std::string> parts =
+        absl::StrSplit(text, absl::MaxSplits(absl::ByAnyChar("=:"), 1));
+    if (parts.size() != 2) return item.Fail("expected NAME=ADDRESS");
+    if (parts[1] == "host-gateway") {
+      item.Warn("host-gateway is not supported; give the host's address");
+      continue;
+    }
+    corev1::HostAlias* alias = spec->add_host_aliases();
+    alias->add_hostnames(parts[0]);
+    alias->set_ip(std::string(absl::StripSuffix(absl::StripPrefix(parts[1], "["), "]")));
+  }
+}
+
+}  // namespace
+
+std::vector<api::JsonValue> ConvertNetworking(const Field& service,
+                                              const std::vector<Field>& services, bool replicated,
+                                              const Context& context,
+                                              corev1::PodTemplateSpec* pod) {
+  std::vector<api::JsonValue> objects;
+  corev1::PodSpec* spec = pod->mutable_spec();
+  AddNames(service, services, context, &objects);
+  AddExtraHosts(service["extra_hosts"], spec);
+  const Field mode = service["network_mode"];
+  if (mode.Text() == "host") {
+    spec->set_host_network(true);
+    spec->set_dns_policy("ClusterFirstWithHostNet");
+    return objects;
+  }
+  if (mode.Text("bridge") != "bridge")
+    mode.Warn("only host and bridge are supported; it is ignored");
+  if (service["hostname"]) spec->set_hostname(DnsLabelOf(service["hostname"].Text()));
+  const std::set<Port> published =
+      PublishPorts(service, replicated, context, spec->mutable_containers(0), &objects);
+  IsolateNetworks(service, services, published, context, &objects);
+  return objects;
+}
+
+}  // namespace skiff::cli::compose

@@ -1,0 +1,177 @@
+"""`skiff compose convert`: the Compose specification's syntax, warnings and errors."""
+
+import base64
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import yaml
+
+SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", "build/skiff"))
+
+
+class Convert(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "My_App"
+        self.directory.mkdir()
+
+    def run_convert(self, text, *flags, files=None, **variables):
+        for name, content in {"compose.yaml": text, **(files or {})}.items():
+            (self.directory / name).write_bytes(content.encode())
+        return subprocess.run([SKIFF, "compose", *flags, "convert"], cwd=self.directory, text=True,
+                              capture_output=True, check=False,
+                              env={"PATH": os.environ["PATH"], "HOME": "/home/me", **variables})
+
+    def convert(self, text, *flags, **options):
+        """The objects by "KIND/NAME". The warnings are in self.warnings."""
+        done = self.run_convert(text, *flags, **options)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.warnings = [line.removeprefix("Warning: ") for line in done.stderr.splitlines()]
+        return {f"{each['kind']}/{each['metadata']['name']}": each
+                for each in yaml.safe_load_all(done.stdout)}
+
+    def pod(self, service, top="", **options):
+        self.objects = self.convert(f"services: {{a: {{image: app, {service}}}}}\n{top}", **options)
+        return self.objects["Deployment/a"]["spec"]["template"]["spec"]
+
+    def container(self, service, **options):
+        return self.pod(service, **options)["containers"][0]
+
+    def environment(self, service, **options):
+        return {each["name"]: each.get("value", "")
+                for each in self.container(service, **options)["env"]}
+
+    def test_interpolation(self):
+        cases = {"$SET/${SET}": "x/x", "${EMPTY:-d}": "d", "${EMPTY-d}": "", "${NO-d}": "d",
+                 "${NO:-${NO2:-$SET}}": "x", "${SET:+r}": "r", "${EMPTY:+r}": "", "${EMPTY+r}": "r",
+                 "${SET:?e}": "x", "$$SET": "$SET", "5$ $1": "5$ $1", "$$(date)": "$$(date)",
+                 "$UNSET": "", "$FILE $BOTH": "file shell"}
+        listed = ", ".join(f"'V{number}={text}'" for number, text in enumerate(cases))
+        got = self.environment(f"environment: [{listed}]", SET="x", EMPTY="", BOTH="shell",
+                               files={".env": "FILE=file\nBOTH=file"})
+        self.assertEqual(got, {f"V{number}": text for number, text in enumerate(cases.values())})
+        self.assertEqual(self.warnings, ["the variable UNSET is not set, and counts as empty"])
+
+    def test_environment_files_and_precedence(self):
+        text = ("\ufeff# note\r\nA=1 # one\r\nexport B = 'no $A'\r\nC=\"$A\\n#\"\r\n"
+                "D='two\nlines'\nSHELLED\nOVER=file\nURL=http://x#y\n")
+        got = self.environment(
+            "env_file: [a.env, {path: absent, required: false}],"
+            "environment: {OVER: inline, FLAG: yes, VERSION: 1.10, PASSED: , GONE: }",
+            files={"a.env": text}, SHELLED="s", PASSED="p")
+        self.assertEqual(got, {"A": "1", "B": "no $A", "C": "1\n#", "D": "two\nlines",
+                               "SHELLED": "s", "OVER": "inline", "URL": "http://x#y", "FLAG": "yes",
+                               "VERSION": "1.10", "PASSED": "p"})
+
+    def test_ports(self):
+        ports = self.container(
+            "expose: [80, 99/udp], ports: [22:22, '127.0.0.1:53:5353/udp', 8000-8001:80-81, 3000,"
+            "{target: 443, published: '8443'}]")["ports"]
+        self.assertCountEqual(
+            [(port.get("hostIP"), port.get("hostPort"), port["containerPort"], port["protocol"])
+             for port in ports],
+            [(None, 22, 22, "TCP"), ("127.0.0.1", 53, 5353, "UDP"), (None, 8000, 80, "TCP"),
+             (None, 8001, 81, "TCP"), (None, 8443, 443, "TCP"), (None, None, 99, "UDP")])
+        self.assertEqual(self.objects["Service/a-ports"]["spec"]["type"], "NodePort")
+        self.assertNotIn("ports", self.container("ports: [8080:80], deploy: {replicas: 2}"))
+        published = self.objects["Service/a-published"]["spec"]
+        self.assertEqual((published["type"], published["ports"][0]["port"]), ("LoadBalancer", 8080))
+
+    def test_volumes_and_secrets(self):
+        pod = self.pod(
+            "volumes: [.:/code:ro, /code/modules, ~/x:/x, db_data:/db/, {type: tmpfs, target: /t}],"
+            "secrets: [pass, {source: pass, target: other, mode: 0400}]",
+            "volumes: {db_data: }\nsecrets: {pass: {file: pass.txt}}", files={"pass.txt": "s3"})
+        volumes = {volume.pop("name"): volume for volume in pod["volumes"]}
+        mounts = {mount["mountPath"]: volumes[mount["name"]]
+                  for mount in pod["containers"][0]["volumeMounts"]}
+        self.assertEqual(mounts, {
+            "/code": {"hostPath": {"path": str(self.directory)}}, "/code/modules": {"emptyDir": {}},
+            "/x": {"hostPath": {"path": "/home/me/x", "type": "DirectoryOrCreate"}},
+            "/db": {"persistentVolumeClaim": {"claimName": "db-data"}},
+            "/t": {"emptyDir": {"medium": "Memory"}},
+            "/run/secrets/pass": {"secret": {"secretName": "pass", "defaultMode": 0o444}},
+            "/run/secrets/other": {"secret": {"secretName": "pass", "defaultMode": 0o400}}})
+        self.assertEqual([each["command"][-1] for each in pod["initContainers"]], ["/code/modules"])
+        self.assertEqual(base64.b64decode(self.objects["Secret/pass"]["data"]["content"]), b"s3")
+        self.assertIn("PersistentVolumeClaim/db-data", self.objects)
+
+    def test_commands_health_and_resources(self):
+        container = self.container(
+            """entrypoint: [env], command: "sh -c 'a \\"b\\"' c\\\\ d ''", user: "7:8","""
+            "healthcheck: {test: exit 0, interval: 1m30s, timeout: 500ms, retries: 5},"
+            "deploy: {resources: {limits: {cpus: '0.5', memory: 1.5G},"
+            "reservations: {memory: 20m}}}")
+        self.assertEqual(container["command"] + container["args"],
+                         ["env", "sh", "-c", 'a "b"', "c d", ""])
+        self.assertEqual(container["readinessProbe"], {
+            "exec": {"command": ["/bin/sh", "-c", "exit 0"]}, "periodSeconds": 90,
+            "timeoutSeconds": 1, "failureThreshold": 5})
+        self.assertEqual(container["resources"], {"limits": {"cpu": "500m", "memory": "1536Mi"},
+                                                  "requests": {"cpu": "0", "memory": "20Mi"}})
+        self.assertEqual(container["securityContext"], {"runAsUser": 7, "runAsGroup": 8})
+
+    def test_kinds_order_profiles_anchors_and_overrides(self):
+        text = """
+x-base: &base {image: app, restart: always}
+services:
+  web: {<<: *base, depends_on: {init: {condition: service_completed_successfully}}, command: a}
+  init: {image: app}
+  once: {restart: no, <<: *base}
+  agent: {image: app, deploy: {mode: global}}
+  debug: {image: app, profiles: [debug], unknown: 1}
+"""
+        override = {"compose.override.yaml": "services: {web: {command: b}}"}
+        objects = self.convert(text, files=override)
+        self.assertEqual([name for name in objects if not name.startswith("Service/")],
+                         ["Namespace/my-app", "Job/init", "Deployment/web", "Job/once",
+                          "DaemonSet/agent"])
+        self.assertEqual(
+            objects["Deployment/web"]["spec"]["template"]["spec"]["containers"][0]["args"], ["b"])
+        self.assertLessEqual({"Namespace/other", "Deployment/debug"},
+                             set(self.convert(text, "--profile", "debug", "-p", "other")))
+
+    def test_every_key_without_effect_is_named(self):
+        self.convert("""
+version: "3"
+models: {}
+services:
+  my_db:
+    image: app
+    ulimits: {nofile: 1}
+    user: postgres
+    deploy: {placement: {constraints: [x]}}
+    networks: {net: {ipv4_address: 10.0.0.2}}
+    ports: [{target: 1, published: 1, mode: host}]
+networks: {net: {internal: true}, unused: {driver: x}}
+""")
+        keys = "ulimits", "user", "deploy.placement", "networks.net.ipv4_address", "ports[0].mode"
+        self.assertCountEqual(
+            [warning.partition(":")[0] for warning in self.warnings],
+            ["models", "networks.net.internal", "services.my_db",
+             *(f"services.my_db.{key}" for key in keys)])
+
+    def test_errors_name_the_key(self):
+        for service, message in [
+                ("ports: [80:http]", 'services.a.ports[0]: "http" is not a port'),
+                ("ports: ['127.0.0.1::80']", "a host address needs a fixed published port"),
+                ("volumes: [data:/d]", 'services.a.volumes[0]: "data" is not defined'),
+                ("depends_on: [a]", "it leads to a cycle"),
+                ("depends_on: [b]", "services.a.depends_on.b: there is no such service"),
+                ("restart: often", "services.a.restart: expected no, always"),
+                ("env_file: absent", "absent: No such file"),
+                ("command: '${X:?set it}'", "services.a.command: the required variable X"),
+                ("command: '${X'", "no closing brace"),
+                ("mem_limit: lots", "services.a.mem_limit: expected a size"),
+                ("image: twice", 'line 1: the key "image" is repeated'),
+                ("labels: &x [*x]", "aliases expand without end"),
+                ("ports: [", "compose.yaml: line 1")]:
+            done = self.run_convert(f"services: {{a: {{image: app, {service}}}}}")
+            self.assertEqual((done.returncode, done.stdout), (1, ""), service)
+            self.assertIn(message, done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
