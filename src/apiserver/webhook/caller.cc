@@ -19,6 +19,8 @@ std::string UrlOf(const WebhookTarget& target, absl::Duration timeout) {
   if (url.empty()) url = target.service.Url(target.path);
   const size_t host = url.find("://") + 3;
   if (url.find('/', host) == std::string::npos) url += '/';
+  // client-go cleans the path. envtest relies on that: its URLs have two slashes after the port.
+  for (size_t at = host; (at = url.find("//", at)) != std::string::npos;) url.erase(at, 1);
   const int64_t seconds = absl::ToInt64Seconds(absl::Ceil(timeout, absl::Seconds(1)));
   return absl::StrCat(url, "?timeout=", seconds, "s");
 }
