@@ -30,6 +30,7 @@ struct Options {
 };
 
 absl::StatusOr<Result> Boot();
+absl::StatusOr<Result> EnvtestStart(const Options& options);
 absl::StatusOr<Result> JobLatency();
 absl::StatusOr<Result> Idle();
 absl::StatusOr<Result> ApiCreate(const Options& options);

@@ -21,6 +21,7 @@ absl::StatusOr<Result> Always(const Options&) {
 }
 constexpr Bench kBenches[] = {
     {"boot", "a cluster opened, ready, closed", &Always<&Boot>},
+    {"envtest-start", "envtest's control plane started, beside kube-apiserver", &EnvtestStart},
     {"job-latency", "a Job created until it is Complete, beside crun", &Always<&JobLatency>},
     {"image-pull", "an image pulled and unpacked, beside skopeo and umoci", &ImagePull},
     {"idle", "memory, CPU and wake-ups of skiff dev without pods", &Always<&Idle>},

@@ -7,8 +7,10 @@
 #include "cli/commands.h"
 #include "cli/compose/compose.h"
 #include "cli/dashboard.h"
+#include "cli/envtest.h"
 #include "cli/images.h"
 #include "cli/node.h"
+#include "cli/reference.h"
 
 namespace {
 
@@ -502,6 +504,7 @@ int Parse(CLI::App& app, Arguments& args, std::vector<std::string> words) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (const auto status = skiff::cli::RunEnvtestStandIn({argv, argv + argc})) return *status;
   CLI::App app{"Skiff: Kubernetes as a library, and this program around it.", "skiff"};
   app.require_subcommand(1);
   Arguments args;
@@ -519,6 +522,8 @@ int main(int argc, char** argv) {
   AddCompose(app, args);
   AddConvert(app, args);
   AddHost(app, args);
+  skiff::cli::AddEnvtest(app, &args.result);
+  skiff::cli::AddReference(app);
   ShowDefaults(&app);
   return Parse(app, args, {argv + 1, argv + argc});
 }

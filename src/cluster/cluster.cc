@@ -19,6 +19,7 @@
 #include "cluster/admin.h"
 #include "cluster/api_certificates.h"
 #include "cluster/api_listen.h"
+#include "cluster/api_overrides.h"
 #include "cluster/api_threads.h"
 #include "cluster/callback.h"
 #include "cluster/control_plane.h"
@@ -63,8 +64,10 @@ constexpr absl::Duration kMembersMeet = absl::Minutes(2);
 
 class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
  public:
-  explicit LocalCluster(ClusterOptions options)
-      : options_(WithServerDefaults(std::move(options))), sink_(SinkFor(options_.verbosity)) {}
+  LocalCluster(ClusterOptions options, ApiOverrides overrides)
+      : options_(WithServerDefaults(std::move(options))),
+        overrides_(std::move(overrides)),
+        sink_(SinkFor(options_.verbosity)) {}
   ~LocalCluster() override {
     Close(/*stop_pods=*/home_ != nullptr && home_->temporary()).IgnoreError();
   }
@@ -80,6 +83,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     MakeDrivenClient();
     objects_ = std::make_unique<Objects>(client(), front_.get());
     SKIFF_RETURN_IF_ERROR(AwaitBootstrap());
+    if (overrides_.bare) SKIFF_RETURN_IF_ERROR(RemoveSkiffObjects(*objects_));
     SKIFF_RETURN_IF_ERROR(MakeRuntimeClasses(options_.extensions.runtimes, objects_.get()));
     *armed = true;
     SKIFF_RETURN_IF_ERROR(MakeControllers());
@@ -361,6 +365,10 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     plane.network = network_;
     SKIFF_ASSIGN_OR_RETURN(plane.scheduling, MakeSchedulerOptions(options_));
     plane.metrics_collector = collector_.get();
+    plane.scheduler = overrides_.scheduler;
+    plane.furnishes_namespaces = !overrides_.bare;
+    std::erase_if(plugins,
+                  [&](const auto& one) { return overrides_.admission_off.contains(one.name); });
     plane.plugins = std::move(plugins);
     SKIFF_ASSIGN_OR_RETURN(plane.tokens, MakeTokens());
     if (!authority_.key_pem.empty()) {
@@ -371,6 +379,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     }
     SKIFF_ASSIGN_OR_RETURN(control_plane_,
                            ControlPlane::Open(std::move(plane), loops_.get(), sink_, &metrics_));
+    control_plane_->server().SetAuthorizer(control_plane_->server().WithRoles(authorizer_));
     // With the same seed, what is opened again must not draw the same uids again.
     if (virtual_time_ != nullptr && !options_.data_dir.empty()) {
       control_plane_->Reseed(seed_ + control_plane_->store().snapshot()->revision());
@@ -392,7 +401,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
       api_in_pods_ = !where.in_the_clear;
     }
     return std::make_shared<const apiserver::AccountTokens>(
-        std::move(key), api_in_pods_ ? authority_.certificate_pem : "", network_.TokenIssuer());
+        overrides_.token_key.value_or(std::move(key)),
+        api_in_pods_ ? authority_.certificate_pem : "",
+        overrides_.token_issuer.value_or(network_.TokenIssuer()));
   }
   // What the host's calls go through on a virtual clock; and all that is not of the members' thread
   // where they have one in real time.
@@ -644,8 +655,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     SKIFF_ASSIGN_OR_RETURN(
         certificates_, MakeApiCertificates(authority_, where.host, SystemClock().Now(), network_));
     TlsOptions options;
-    options.identity = certificates_->server;
-    options.authorities_pem = certificates_->authority_pem;
+    options.identity = overrides_.serving.value_or(certificates_->server);
+    options.authorities_pem = certificates_->authority_pem + overrides_.client_ca_pem;
     options.peer = TlsOptions::Peer::kOptional;
     options.allow_1_2 = true;
     options.protocols = {apiserver::http::kHttp2, apiserver::http::kHttp1};
@@ -662,6 +673,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   }
 
   const ClusterOptions options_;
+  const ApiOverrides overrides_;
   const std::shared_ptr<LogSink> sink_;
   Metrics metrics_;
   std::unique_ptr<apiserver::MetricsCollector> collector_;
@@ -699,8 +711,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   std::unique_ptr<ApiThreads> api_threads_;
   std::optional<ApiCertificates> certificates_;  // If it serves with TLS.
   std::shared_ptr<const apiserver::http::Access> access_;
-  const std::shared_ptr<const apiserver::Authorizer> authorizer_ =
-      std::make_shared<apiserver::AdminAuthorizer>();
+  const std::shared_ptr<const apiserver::Authorizer> authorizer_ = FirstAuthorizer(overrides_);
   std::string url_;
   OpenStreams streams_;
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
@@ -792,12 +803,18 @@ absl::StatusOr<JobResult> LocalCluster::WaitJob(const ObjectRef& job, absl::Dura
 }
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<Cluster>> OpenWithOverrides(ClusterOptions options,
+                                                           ApiOverrides overrides) {
+  auto opened = std::make_unique<LocalCluster>(std::move(options), std::move(overrides));
+  SKIFF_RETURN_IF_ERROR(opened->Start());
+  return opened;
+}
+
 }  // namespace cluster
 
 absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Open(ClusterOptions options) {
-  auto opened = std::make_unique<cluster::LocalCluster>(std::move(options));
-  SKIFF_RETURN_IF_ERROR(opened->Start());
-  return opened;
+  return cluster::OpenWithOverrides(std::move(options), {});
 }
 
 }  // namespace skiff

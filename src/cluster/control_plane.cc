@@ -47,6 +47,7 @@ absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Open(ControlPlaneOpt
   out->server_ = std::make_unique<apiserver::Server>(
       out->store_.get(), &loops->clock(), loops->NewRng(), std::move(out->options_.plugins),
       loops->NewHttpsClient());
+  out->server_->SetFurnishesNamespaces(out->options_.furnishes_namespaces);
   out->server_->SetTokens(out->options_.tokens);
   out->server_->SetNetwork(out->options_.network);
   out->server_->SetMetricsCollector(out->options_.metrics_collector);
@@ -165,7 +166,7 @@ void ControlPlane::StartLoops() {
       server_.get(), scheduler_loop_.get(),
       /*record=*/nullptr, Logger(sink_, "scheduler"), metrics_, options_.scheduling);
   RunOnLoop(control_loop_.get(), [&] { controllers_->Start(); });
-  RunOnLoop(scheduler_loop_.get(), [&] { scheduler_->Start(); });
+  if (options_.scheduler) RunOnLoop(scheduler_loop_.get(), [&] { scheduler_->Start(); });
 }
 
 void ControlPlane::StopLoops() {

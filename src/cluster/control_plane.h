@@ -29,6 +29,8 @@ struct ControlPlaneOptions {
   std::unique_ptr<raft::Storage> storage;  // Instead of a directory.
   WriteFaults* faults = nullptr;           // Of its writes; never null.
   std::set<std::string> controllers_off;
+  bool scheduler = true;             // False: pods stay unscheduled.
+  bool furnishes_namespaces = true;  // See Server::SetFurnishesNamespaces.
   // What writes pass.
   apiserver::AdmissionPlugins plugins = apiserver::DefaultAdmission();
   // Who signs the tokens of service accounts, for all members the same; never null.

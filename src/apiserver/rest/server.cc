@@ -234,7 +234,7 @@ void Server::Try(const std::shared_ptr<Attempt>& attempt) {
   Env env = MakeEnv();
   env.dry_run = dry_run;
   env.owners_settled = attempt->options.owners_settled;
-  env.furnishes = !attempt->bare;
+  env.furnishes = furnishes_namespaces_ && !attempt->bare;
   env.user = attempt->options.user.get();
   if (attempt->options.may_create != nullptr) env.may_create = &attempt->options.may_create;
   attempt->warnings.clear();

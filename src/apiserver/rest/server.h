@@ -259,6 +259,10 @@ class Server final : public client::Client {
   }
   std::shared_ptr<const AggregatedApis> aggregated() const { return aggregated_.load(); }
 
+  // With false, a namespace is created without its default ServiceAccount and root CA ConfigMap.
+  // Call before Bootstrap and any request.
+  void SetFurnishesNamespaces(bool furnishes) { furnishes_namespaces_ = furnishes; }
+
   // Sets the Service range and the node port range. Call before Bootstrap and any request.
   void SetNetwork(api::ClusterNetwork network) { network_ = std::move(network); }
   const api::ClusterNetwork& network() const { return network_; }
@@ -354,6 +358,7 @@ class Server final : public client::Client {
   const CustomCatalogue catalogue_;
   api::ClusterNetwork network_;
   MetricsCollector* metrics_collector_ = nullptr;
+  bool furnishes_namespaces_ = true;
   SharedSlot<Authorizer> authorizer_;
   SharedSlot<AccountTokens> tokens_;
   SharedSlot<AggregatedApis> aggregated_;
