@@ -2,6 +2,8 @@
 
     unshare --net --mount python3 workers.py SKIFF DIRECTORY join|idle|mesh COUNT
 
+The variable SKIFF_BINARY overrides SKIFF, to measure build/dist/skiff for example.
+
 Every host has its own link to one router, because 50 hosts on one link would overflow the kernel's
 neighbour table, which all namespaces share.
 """
@@ -173,6 +175,7 @@ def mesh(cluster: Cluster, count: int) -> dict[str, float]:
 
 def main() -> None:
     skiff, directory, name, count = sys.argv[1:]
+    skiff = os.path.abspath(os.environ.get("SKIFF_BINARY", skiff))
     measure = {"join": join, "idle": idle, "mesh": mesh}[name]
     with contextlib.ExitStack() as stack:
         cluster = Cluster(skiff, Path(directory), stack)

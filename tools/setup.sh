@@ -5,13 +5,22 @@
 #   sh tools/setup.sh [TARGET...]     builds the targets (default: all)
 #
 # The targets `skiff` and `libskiff` need only tools/packages/product.txt. Any other target also
-# gets the test tools and benchmark baselines of tools/packages/tests*.txt.
+# gets the test tools and benchmark baselines of tools/packages/tests*.txt, except `wheel`,
+# `dist` and `dist_check`, which get the packaging tools.
 set -eu
 cd "$(dirname "$0")/.."
 
 product_only=$(($# > 0))
 for target in "$@"; do
-  case $target in skiff | libskiff) ;; *) product_only=0 ;; esac
+  case $target in
+    skiff | libskiff) ;;
+    wheel) sh tools/install_packages.sh tools/packages/wheel.txt ;;
+    dist) sh tools/install_packages.sh tools/packages/wheel.txt tools/packages/dist.txt ;;
+    dist_check)
+      sh tools/install_packages.sh tools/packages/wheel.txt tools/packages/dist*.txt
+      ;;
+    *) product_only=0 ;;
+  esac
 done
 
 test_lists="tools/packages/tests.txt"

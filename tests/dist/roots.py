@@ -1,0 +1,83 @@
+"""Minimal Debian 12 roots for packages.py. As a script, it downloads what those tests need.
+
+    python3 roots.py BUILD
+"""
+import hashlib
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "tools/dist"))
+from debian_sources import CACHE
+from host import DistError, debian_mirrors, run
+
+WHEELS = CACHE / "wheels"
+REQUIREMENTS = ("kubernetes>=22.6", "fastapi", "uvicorn")
+# The root becomes / by pivot_root, since a process in a chroot cannot make a user namespace. The
+# new network namespace has only loopback, and every process ends with the PID namespace.
+ENTER = """
+ip link set lo up
+mount --bind "$1" "$1" && cd "$1"
+mount --rbind /dev dev && mount --rbind /sys sys
+mount -t proc proc proc && mount -t tmpfs run run
+pivot_root . mnt && cd / && umount -l /mnt
+exec env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LC_ALL=C.UTF-8 bash -euc "$2"
+"""
+
+
+def extra_packages(kind, build):
+    """What a root has beyond Debian's essential packages."""
+    if kind == "deb":  # Exactly what the package declares.
+        depends = run("dpkg-deb", "--field", next(build.glob("dist/*.deb")), "Depends")
+        return sorted(re.findall(r"(?:^|, )([^\s,]+)", depends))
+    return {"minimal": ["libstdc++6"], "python": ["libstdc++6", "python3-venv"]}[kind]
+
+
+def cached(kind, build):
+    key = hashlib.sha256(" ".join(extra_packages(kind, build)).encode()).hexdigest()[:12]
+    return CACHE / f"root-{kind}-{key}"
+
+
+def bootstrap(kind, build):
+    target = cached(kind, build)
+    if target.exists():
+        return
+    print(f"dist_check: making {target}", flush=True)
+    partial = target.with_suffix(".partial")
+    # Its mounts are in a namespace of their own, so an interrupted run leaves only files.
+    shutil.rmtree(partial, ignore_errors=True)
+    settings = [f"--aptopt={line}" for line in run("apt-config", "dump", "Acquire").splitlines()
+                if re.match(r"Acquire::(Check-|https?::Proxy)", line)]
+    run("unshare", "--mount", "mmdebstrap", "--variant=essential", *settings,
+        f"--include={','.join(extra_packages(kind, build))}", "bookworm", partial,
+        *(f"deb {mirror}" for mirror in debian_mirrors()))
+    partial.rename(target)
+
+
+def inside(root, script):
+    """Runs a bash script in a root, and returns the completed process."""
+    return subprocess.run(
+        ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "sh", "-ec", ENTER, "sh",
+         root, script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600,
+        check=False)
+
+
+def main():
+    if os.geteuid() != 0 or not shutil.which("mmdebstrap"):
+        sys.exit("dist_check needs root and mmdebstrap; run: sudo sh tools/setup.sh dist_check")
+    CACHE.mkdir(parents=True, exist_ok=True)
+    try:
+        for kind in ("minimal", "deb", "python"):
+            bootstrap(kind, pathlib.Path(sys.argv[1]))
+        run(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--dest", WHEELS,
+            *REQUIREMENTS)
+    except DistError as error:
+        sys.exit(f"dist_check: {error}")
+
+
+if __name__ == "__main__":
+    main()

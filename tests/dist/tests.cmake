@@ -1,0 +1,2 @@
+# packages.py is the target dist_check; these tests need no package.
+skiff_script_tests(dist SKIP_RETURN_CODE 77)
