@@ -70,8 +70,9 @@ def debian_packages(files: list[Path]) -> list[str]:
 
 def copy_licences(libraries: list[Path], target: Path) -> None:
     """Copies Debian's copyright file for each library, and the licence texts that they cite."""
-    # Code from the headers of these packages is compiled into the binaries.
-    headers = [Path("/usr/include/boost/version.hpp"), Path("/usr/include/CLI/CLI.hpp")]
+    # Code from the packages of these files is compiled into the binaries.
+    headers = [Path("/usr/include/boost/version.hpp"), Path("/usr/include/CLI/CLI.hpp"),
+               Path("/usr/share/javascript/chart.js/chart.min.js").resolve()]
     packages = sorted(set(debian_packages([*libraries, *headers])))
     (target / "common-licenses").mkdir(parents=True)
     shutil.copyfile(ROOT / "LICENSE", target / "LICENSE")
