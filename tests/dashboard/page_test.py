@@ -63,6 +63,15 @@ class PageTest(unittest.TestCase):
                 self.browser.see(pattern)
         self.assertNotIn("login", self.browser.run("return location.href"))
 
+    def test_graphs_show_usage_and_autoscalers(self):
+        self.browser.go("deployments/shop/api")
+        eventually(lambda: self.browser.graph("Memory")[-1:], [2 * 210 * 2**20])
+        self.browser.go("autoscalers")
+        eventually(lambda: self.browser.graph("Replicas")[-1:], [2])
+        eventually(lambda: self.browser.graph("CPU")[-1:], [70])
+        self.browser.go("overview")
+        eventually(lambda: max(self.browser.graph("Memory"), default=0) > 2**30)
+
     def test_scale_restart_and_roll_back(self):
         self.cluster.apply(deployment("app", "app:1"))
         self.addCleanup(self.cluster.ok, "delete", "deployment/app")

@@ -1,8 +1,8 @@
 // The metrics of HorizontalPodAutoscalers, and their history.
 import { bytes, cores, number, percent, quantity, sum } from './format.js';
-import { record } from './history.js';
-import { selectorText } from './resources.js';
-import { poll, watch } from './sources.js';
+import { record as recordPoint } from './history.js';
+import { resourceOf, selectorText } from './resources.js';
+import { connectionError, poll, watch } from './sources.js';
 
 const FIELDS = {
   Resource: 'resource',
@@ -11,7 +11,11 @@ const FIELDS = {
   Object: 'object',
   External: 'external',
 };
+const SCALABLE_KINDS = ['Deployment', 'StatefulSet', 'ReplicaSet', 'ReplicationController'];
 const MAX_RECORDED = 30; // Further autoscalers are recorded only while they are shown.
+
+// While the connection is lost, the objects are stale and the lines get a gap.
+const record = (key, value) => recordPoint(key, connectionError() ? null : value);
 
 const bodyOf = metric => metric[FIELDS[metric.type]] ?? {};
 const identityOf = metric => {
@@ -58,9 +62,8 @@ function readMetric(autoscaler, spec) {
   out.targetText = out.format(out.target) + (field === 'averageValue' ? ' per pod' : '');
   if (field === 'averageValue' && ['External', 'Object'].includes(spec.type)) {
     // Show the whole value, such as the length of a queue, against the target of all replicas.
-    const replicas = autoscaler.status.currentReplicas ?? 0;
-    out.target *= replicas;
-    if (out.value !== null) out.value *= Math.max(replicas, 1);
+    out.target *= currentReplicas(autoscaler) ?? 0;
+    if (out.value !== null) out.value *= autoscaler.status.currentReplicas || 1;
   }
   if (spec.type === 'External') {
     out.value = externalValue(autoscaler.metadata.namespace, metric) ?? out.value;
@@ -68,9 +71,18 @@ function readMetric(autoscaler, spec) {
   return out;
 }
 
-// Null until the controller has reported on the autoscaler.
-export const currentReplicas = ({ status }) =>
-  status.currentReplicas ?? (status.conditions ? 0 : null);
+// The status lags by a sync period, so the count is the workload's own if the user can read it.
+// Null while neither is known.
+export function currentReplicas({ metadata, spec: { scaleTargetRef: target }, status }) {
+  const workload =
+    SCALABLE_KINDS.includes(target.kind) &&
+    watch(resourceOf(target.kind)).items.find(
+      ({ metadata: { namespace, name } }) =>
+        namespace === metadata.namespace && name === target.name,
+    );
+  if (workload) return workload.status.replicas ?? 0;
+  return status.currentReplicas ?? (status.conditions ? 0 : null);
+}
 
 // Records and returns [{ key, name, format, value, target, targetText }]. `value` may be null.
 export function sampleAutoscaler(autoscaler) {

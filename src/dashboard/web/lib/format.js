@@ -28,7 +28,7 @@ const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 
 export const number = value => (Math.abs(value) >= 100 ? WHOLE : SHORT).format(value);
-export const percent = value => `${WHOLE.format(value)}%`;
+export const percent = value => (value > 0 && value < 1 ? '<1%' : `${WHOLE.format(value)}%`);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
 export const sum = (items, valueOf) => items.reduce((total, item) => total + valueOf(item), 0);
 

@@ -4,6 +4,7 @@ import { renderSoon } from './render.js';
 import { apiPath, RESOURCES } from './resources.js';
 
 const RETRY_MS = 2000;
+const RENEW_MS = 120000; // A connection that broke silently is noticed when the watch is renewed.
 const DENIED_RETRY_MS = 15000;
 
 export class Informer {
@@ -28,7 +29,7 @@ export class Informer {
     while (!signal.aborted) {
       try {
         if (!this.#version) await this.#list();
-        await this.#watch(signal);
+        await this.#watch(AbortSignal.any([signal, AbortSignal.timeout(RENEW_MS)]));
         await sleep(250);
       } catch (error) {
         this.#version = '';

@@ -6,12 +6,12 @@ import { recordUsage, whyNoUsage } from '../lib/usage.js';
 import { h } from './dom.js';
 
 const { Chart } = globalThis;
-const MIN_SPAN_MS = 60000;
+const MIN_SPAN_MS = 30000;
 const drawn = new WeakMap(); // What each canvas shows, to skip redundant updates.
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
 
 function timeTicks(axis) {
-  const step = 1000 * ([15, 30, 60, 120].find(s => (axis.max - axis.min) / s < 5000) ?? 300);
+  const step = 1000 * ([10, 30, 60, 120].find(s => (axis.max - axis.min) / s < 5000) ?? 300);
   axis.ticks = [];
   for (let value = Math.ceil(axis.min / step) * step; value <= axis.max; value += step) {
     axis.ticks.push({ value });
@@ -21,7 +21,7 @@ function timeTicks(axis) {
 function valueAxis({ lines, format, whole }, color) {
   const highest = Math.max(0, ...lines.flatMap(line => line.points.map(point => point.y ?? 0)));
   const ticks = { color: color('muted'), maxTicksLimit: 6, callback: value => format(value) };
-  if (whole) ticks.precision = 0;
+  if (whole || format === percent) ticks.precision = 0;
   if (format === bytes) ticks.stepSize = 2 ** Math.ceil(Math.log2(Math.max(highest, 4) / 4));
   return {
     min: 0,

@@ -22,11 +22,8 @@ import {
 import { paginate, sortBy } from '../ui/table.js';
 
 export function autoscalerStatus(autoscaler) {
-  const {
-    currentReplicas: current = 0,
-    desiredReplicas: desired = 0,
-    conditions,
-  } = autoscaler.status;
+  const { desiredReplicas: desired = 0, conditions } = autoscaler.status;
+  const current = currentReplicas(autoscaler);
   if (!conditions) return { text: 'Waiting', tone: 'idle' };
   const failed = ['AbleToScale', 'ScalingActive']
     .map(type => conditionOf(autoscaler, type))
@@ -58,12 +55,12 @@ const metricGraph = ({ key, name, format, value, targetText }) =>
     ],
   });
 
-const replicaGraph = ({ metadata: { uid }, spec, status }) =>
+const replicaGraph = ({ metadata: { uid }, spec }, current) =>
   graph({
     title: 'Replicas',
     format: number,
     whole: true,
-    value: currentReplicas({ status })?.toString(),
+    value: current?.toString(),
     missing: 'The autoscaler has not reported yet.',
     note: `between ${spec.minReplicas ?? 1} and ${spec.maxReplicas}`,
     lines: [
@@ -107,7 +104,11 @@ export function autoscalerCard(autoscaler) {
     ),
     status.problem &&
       notice('bad', 'The autoscaler cannot compute a replica count.', status.problem),
-    h('div.columns', metrics.map(metricGraph), replicaGraph(autoscaler)),
+    h(
+      'div.columns',
+      metrics.map(metricGraph),
+      replicaGraph(autoscaler, currentReplicas(autoscaler)),
+    ),
   );
 }
 
