@@ -40,6 +40,7 @@ constexpr Bench kBenches[] = {
     {"dns", "cluster DNS queries a second, beside dnsmasq", &Dns},
     {"services", "connections and endpoint changes with 10,000 Services, beside one", &Services},
     {"overlay", "TCP between pods on two hosts, beside a VXLAN made by hand", &Overlay},
+    {"dashboard", "the dashboard loaded in Chromium with 5,000 pods", &DashboardLoad},
     {"failover", "the leader of three killed, until the next write is acknowledged", &Failover},
     {"worker-join", "skiff node started until Ready, and until its pod is reached", &WorkerJoin},
     {"worker-idle", "memory of skiff node without pods", &Always<&WorkerIdle>},
