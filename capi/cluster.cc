@@ -117,6 +117,15 @@ void skiff_options_set_devices(skiff_options* options, const char* path) {
   if (options != nullptr) Set(options, &options->options.devices, path, "");
 }
 
+void skiff_options_set_process_env(skiff_options* options, const char* name, const char* value) {
+  if (options == nullptr || name == nullptr) return;
+  try {
+    options->options.process_env[name] = skiff::capi::OrEmpty(value);
+  } catch (const std::bad_alloc&) {
+    options->out_of_memory = true;
+  }
+}
+
 void skiff_options_set_direct_routing(skiff_options* options, int enabled) {
   if (options != nullptr) options->options.direct_routing = enabled != 0;
 }
@@ -214,6 +223,7 @@ skiff_code skiff_check_host(char** json, skiff_error** error) {
       row.Member("ok") = JsonValue::Bool(check.ok);
       row.Member("detail") = JsonValue::String(check.detail);
       row.Member("remedy") = JsonValue::String(check.remedy);
+      if (check.optional) row.Member("optional") = JsonValue::Bool(true);
     }
     *json = skiff::capi::CopyOut(out.ToString());
     return absl::OkStatus();

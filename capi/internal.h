@@ -55,6 +55,14 @@ absl::Status StatusOf(skiff_code code, absl::string_view message);
 // What skiff_apply tells.
 std::string AppliedJson(const std::vector<skiff::Applied>& applied);
 
+// What skiff_wait_job tells.
+std::string JobResultJson(const skiff::JobResult& result);
+
+// The arguments of skiff_exec. kInvalidArgument names the one that is wrong.
+absl::StatusOr<ExecQuery> ReadExecQuery(const skiff_cluster* cluster, const char* name_space,
+                                        const char* pod, const char* container,
+                                        const char* const* command);
+
 // Fills `error` (which may be null) and returns the code. Without memory for it, `*error` stays.
 skiff_code Fail(const absl::Status& status, skiff_error** error) noexcept;
 

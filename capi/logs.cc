@@ -96,6 +96,31 @@ skiff_code skiff_logs_open(skiff_cluster* cluster, const char* name_space, const
   });
 }
 
+skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_space, const char* pod,
+                           const char* container, const char* const* command,
+                           skiff_log_stream** stream, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("stream", stream)}));
+    SKIFF_ASSIGN_OR_RETURN(
+        const skiff::ExecQuery query,
+        skiff::capi::ReadExecQuery(cluster, name_space, pod, container, command));
+    SKIFF_ASSIGN_OR_RETURN(const std::shared_ptr<Queue> queue, Queue::Make());
+    auto made = std::make_unique<skiff_log_stream>();
+    made->queue = queue;
+    const auto on_output = [queue](bool is_stderr, const std::string& data) {
+      queue->Push((is_stderr ? "\2" : "\1") + data);
+    };
+    const auto on_end = [queue](const absl::StatusOr<int>& exit_code) {
+      if (exit_code.ok()) queue->Push("\3" + std::to_string(*exit_code));
+      queue->End(exit_code.status());
+    };
+    SKIFF_ASSIGN_OR_RETURN(made->subscription,
+                           cluster->cluster->StartExec(query, on_output, on_end));
+    *stream = made.release();
+    return absl::OkStatus();
+  });
+}
+
 int skiff_log_stream_fd(const skiff_log_stream* stream) {
   return stream == nullptr || stream->queue == nullptr ? -1 : stream->queue->fd();
 }

@@ -72,6 +72,8 @@ const char* OutcomeName(skiff::Applied::Outcome outcome) {
 
 namespace skiff::capi {
 
+std::string JobResultJson(const skiff::JobResult& result) { return ToJson(result); }
+
 std::string AppliedJson(const std::vector<skiff::Applied>& applied) {
   JsonValue out = JsonValue::Array();
   for (const skiff::Applied& one : applied) {

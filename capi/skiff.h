@@ -133,8 +133,8 @@ SKIFF_API void skiff_options_set_data_dir(skiff_options* options, const char* pa
 /* How many nodes run in this process, 0 to 1000; 0 is a control plane only. */
 SKIFF_API void skiff_options_set_nodes(skiff_options* options, int nodes);
 
-/* What runs pods that name no runtimeClassName: "linux" (containers from images; needs root),
- * "process" (programs of this machine, whatever image they name; needs root), "fake" (simulated;
+/* What runs pods that name no runtimeClassName: "linux" (containers from images),
+ * "process" (programs of this machine, whatever image they name), "fake" (simulated;
  * needs nothing), or one of skiff_options_add_runtime. NULL: the default. Only pods with
  * runtimeClassName "process" may name no image. */
 SKIFF_API void skiff_options_set_runtime(skiff_options* options, const char* runtime);
@@ -208,6 +208,12 @@ SKIFF_API void skiff_options_set_audit(skiff_options* options, const char* polic
  * NOT_FOUND if it is missing and INVALID if it is malformed or a device is missing. NULL or "":
  * none. */
 SKIFF_API void skiff_options_set_devices(skiff_options* options, const char* path);
+
+/* Without root, "process" containers inherit PATH, HOME, VIRTUAL_ENV and a few more variables of
+ * this process (docs/rootless.md). Sets one more, or replaces one; a NULL `value` is "". Ignored
+ * for root. Bytes, as the environment takes them. */
+SKIFF_API void skiff_options_set_process_env(skiff_options* options, const char* name,
+                                             const char* value);
 
 /* If not 0, the cluster's nodes or the worker send pod traffic without encapsulation to nodes on
  * the same link that also have this option. Default: 0. */
@@ -412,7 +418,8 @@ SKIFF_API void skiff_watch_free(skiff_watch** watch);
  * caller's (skiff_string_free); `size` (may be NULL) gets its length in bytes, for it may hold zero
  * bytes and need not be UTF-8; a zero byte follows it. NOT_FOUND: no such pod or container.
  * INVALID: a negative offset, or a pod of several containers and none is named. CONFLICT: the pod
- * is on no node yet. UNAVAILABLE: its node cannot be reached. Blocks on disk. */
+ * is on no node yet. UNAVAILABLE: its node cannot be reached. Blocks on disk. `pod` may also be
+ * KIND/NAME, such as "job/train", for the newest pod of a workload. */
 SKIFF_API skiff_code skiff_logs(skiff_cluster* cluster, const char* name_space, const char* pod,
                                 const char* container, int64_t offset_bytes, char** data,
                                 size_t* size, skiff_error** error);
@@ -446,6 +453,76 @@ SKIFF_API skiff_code skiff_log_stream_next(skiff_log_stream* stream, int64_t tim
 
 /* Ends the stream, frees it and sets *stream to NULL, as skiff_watch_free does. */
 SKIFF_API void skiff_log_stream_free(skiff_log_stream** stream);
+
+/* ---- patch, scale, exec and Jobs --------------------------------------------------------------
+ */
+
+/* Applies a patch, which is JSON. `type`: "merge" (RFC 7386; also NULL), "strategic" (lists merge
+ * by their keys; not for custom resources) or "json" (RFC 6902). `patched` (may be NULL) gets the
+ * object as stored. NOT_FOUND: there is none. INVALID: the patch or its result. CONFLICT: it names
+ * a resourceVersion that is not the latest. Blocks on disk. */
+SKIFF_API skiff_code skiff_patch(skiff_cluster* cluster, const char* kind, const char* name_space,
+                                 const char* name, const char* type, const char* patch,
+                                 char** patched, skiff_error** error);
+
+/* Sets the number of replicas, and does not wait for the pods. NOT_FOUND: there is no such object.
+ * INVALID: the number is negative, or the kind has no scale subresource. Blocks on disk. */
+SKIFF_API skiff_code skiff_scale(skiff_cluster* cluster, const char* kind, const char* name_space,
+                                 const char* name, int32_t replicas, skiff_error** error);
+
+/* `out` and `err` are the caller's (skiff_string_free). A zero byte follows each. */
+typedef struct skiff_exec_result {
+  int exit_code;
+  char* out;
+  size_t out_size;
+  char* err;
+  size_t err_size;
+} skiff_exec_result;
+
+/* Runs a command in a running container, without input, and waits for it; no listener is needed.
+ * `pod` is as in skiff_logs. `container` NULL or "": the one that kubectl would choose. `command`
+ * ends with NULL. NOT_FOUND: no such pod or container. CONFLICT: it does not run. INVALID: the
+ * command cannot start. TIMEOUT: the command got SIGHUP. Blocks for at most `timeout_ms`. */
+SKIFF_API skiff_code skiff_exec(skiff_cluster* cluster, const char* name_space, const char* pod,
+                                const char* container, const char* const* command,
+                                int64_t timeout_ms, skiff_exec_result* result, skiff_error** error);
+
+/* As skiff_exec, for event loops: returns once the command runs. Read `*stream` as one of
+ * skiff_logs_open. The first byte of each piece says what follows: 1 standard output, 2 standard
+ * error, 3 the exit code in decimal, which comes last. Freeing it earlier sends SIGHUP. */
+SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_space,
+                                     const char* pod, const char* container,
+                                     const char* const* command, skiff_log_stream** stream,
+                                     skiff_error** error);
+
+/* Creates a Job that runs one container once. `*name` gets its name, which is its handle in the
+ * calls below, in skiff_wait_job, and as "job/NAME" in skiff_logs. `image` NULL or "": the command
+ * is a program of the node. `command` ends with NULL; NULL is the image's. `options` (may be NULL)
+ * is a JSON object with any of "env" and "annotations" (objects of strings), "cpu" and "memory"
+ * (quantities, both request and limit), "timeoutMs" (then the Job is stopped and fails) and "name".
+ * A simulated container ends at once unless annotations say otherwise. Errors as skiff_create. */
+SKIFF_API skiff_code skiff_job_run(skiff_cluster* cluster, const char* name_space,
+                                   const char* image, const char* const* command,
+                                   const char* options, char** name, skiff_error** error);
+
+/* As skiff_create, for a Job that the caller will wait for. With the runtime "process", containers
+ * need no image. On a virtual clock, simulated containers end at once, unless the Job has a
+ * run-seconds annotation or an activeDeadlineSeconds. */
+SKIFF_API skiff_code skiff_job_start(skiff_cluster* cluster, const char* manifest,
+                                     const char* name_space, char** created, skiff_error** error);
+
+/* As skiff_wait_job, but advances a virtual clock until the Job has ended, by 30 days at most.
+ * `output` (may be NULL) and `size` (may be NULL) get the log of the last container, as from
+ * skiff_logs; it is empty if there is none. */
+SKIFF_API skiff_code skiff_job_result(skiff_cluster* cluster, const char* name_space,
+                                      const char* name, int64_t timeout_ms, char** result,
+                                      char** output, size_t* size, skiff_error** error);
+
+/* Stops the Job's pods and waits as skiff_job_result does. `result` (may be NULL) has the reason
+ * "Cancelled", unless the Job had already ended. After a TIMEOUT the Job still stops. */
+SKIFF_API skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_space,
+                                      const char* name, int64_t timeout_ms, char** result,
+                                      skiff_error** error);
 
 /* ---- members and snapshots --------------------------------------------------------------------
  * Any member serves everything; a majority must be up for writes. Changes of the members may be

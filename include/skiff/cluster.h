@@ -36,8 +36,8 @@
 namespace skiff {
 
 enum class RuntimeKind {
-  kLinux,    // Containers from images; needs root.
-  kProcess,  // Programs of this machine; needs root.
+  kLinux,    // Containers from images.
+  kProcess,  // Programs of this machine.
   kFake,     // Simulated pods.
   kCustom,   // The first of extensions.runtimes.
 };
@@ -139,6 +139,10 @@ struct ClusterOptions {
   // The keys that encrypt Secrets at rest (docs/encryption.md), read at the start. Empty: none.
   std::string encryption_key_file;
   AuditOptions audit;
+
+  // Without root, containers of the runtime `process` inherit PATH, HOME, VIRTUAL_ENV and a few
+  // more variables of this process (docs/rootless.md). These are set in addition. Ignored for root.
+  std::map<std::string, std::string> process_env;
 };
 
 // One series of a metric, for Cluster::PublishMetric.
@@ -166,7 +170,7 @@ class SKIFF_EXPORT Subscription {
 
 struct LogQuery {
   std::string name_space = "default";
-  std::string pod;
+  std::string pod;        // Or KIND/NAME, such as "job/train", for the newest pod of a workload.
   std::string container;  // Empty: the pod's only one.
   bool follow = false;
   bool previous = false;
@@ -190,11 +194,48 @@ struct JobResult {
       containers;  // Of every pod of the job that still exists, oldest first.
 };
 
+enum class PatchType {
+  kMerge,      // RFC 7386: null removes a key, and a list replaces the whole list.
+  kStrategic,  // As kubectl's default: lists merge by their keys. Not for custom resources.
+  kJson,       // RFC 6902: a list of operations.
+};
+
+struct ExecQuery {
+  std::string name_space = "default";
+  std::string pod;        // As in LogQuery.
+  std::string container;  // Empty: the one that kubectl would choose.
+  std::vector<std::string> command;
+};
+
+struct ExecResult {
+  int exit_code = 0;
+  std::string out;
+  std::string err;
+};
+
+// A Job of one container that runs once.
+struct RunOptions {
+  std::string image = {};                 // Empty: the command is a program of the node.
+  std::vector<std::string> command = {};  // Empty: the image's. $(NAME) is not expanded.
+  std::map<std::string, std::string> env = {};
+  // Quantities such as "500m" and "64Mi", each both request and limit. Empty: none.
+  std::string cpu = {};
+  std::string memory = {};
+  // After this long the Job is stopped, and fails with the reason "DeadlineExceeded".
+  absl::Duration timeout = absl::InfiniteDuration();
+  std::string name = {};  // Empty: one is generated.
+  std::string name_space = "default";
+  std::map<std::string, std::string> annotations = {};  // Of the pod.
+};
+
+class Job;  // skiff/jobs.h
+
 struct HostCheck {
   std::string name;
   bool ok = false;
   std::string detail;
-  std::string remedy;  // Empty if ok.
+  std::string remedy;     // Empty if ok.
+  bool optional = false;  // Pods run without it, and a feature is off.
 };
 
 // What this host's kernel and rights allow. Needs no cluster; changes nothing. Blocks on the
@@ -204,8 +245,8 @@ SKIFF_EXPORT std::vector<HostCheck> CheckHost();
 class SKIFF_EXPORT Cluster : public ObjectClient {
  public:
   // Opens and waits until the cluster serves and its nodes are ready. kFailedPrecondition: the data
-  // directory is in use; kPermissionDenied: no rights, for it or (real pods) no root; each error
-  // names the thing and the remedy. Nothing is left behind by a failure.
+  // directory is in use; kPermissionDenied: no rights, for it or (containers) neither root nor user
+  // namespaces; each error names the thing and the remedy. Nothing is left behind by a failure.
   static absl::StatusOr<std::unique_ptr<Cluster>> Open(ClusterOptions options);
   // As Close, leaving pods running if there is a data directory.
   ~Cluster() override = default;
@@ -354,6 +395,35 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // value is stored, and holds until it is published again. kInvalidArgument: the name, the value
   // or a label. kNotFound: the namespace or the object does not exist.
   virtual absl::Status PublishMetric(const PublishedMetric& metric) = 0;
+
+  // Applies a patch, which is JSON, and returns the object as stored. kNotFound. kInvalidArgument:
+  // the patch or its result. kAborted: it names a resourceVersion that is not the latest.
+  virtual absl::StatusOr<std::string> Patch(const ObjectRef& object, const std::string& patch,
+                                            PatchType type = PatchType::kMerge) = 0;
+  // Sets the number of replicas, and does not wait for the pods. kInvalidArgument: it is negative,
+  // or the kind has no scale subresource.
+  virtual absl::Status Scale(const ObjectRef& object, int32_t replicas) = 0;
+
+  // Runs a command in a running container, without input, and waits for it; no listener is needed.
+  // kFailedPrecondition: the container does not run. kInvalidArgument: the command cannot start.
+  // kDeadlineExceeded: the command got SIGHUP.
+  virtual absl::StatusOr<ExecResult> Exec(const ExecQuery& query, absl::Duration timeout) = 0;
+  // The same with callbacks; threads as Watch. `on_end` gets the exit code. Destroying the
+  // subscription sends the command SIGHUP.
+  virtual absl::StatusOr<std::unique_ptr<Subscription>> StartExec(
+      const ExecQuery& query, std::function<void(bool is_stderr, std::string data)> on_output,
+      std::function<void(absl::StatusOr<int>)> on_end) = 0;
+
+  // Creates a Job and returns its handle (skiff/jobs.h) without waiting. A simulated container ends
+  // at once unless `annotations` say otherwise.
+  virtual absl::StatusOr<Job> Run(const RunOptions& options) = 0;
+  // As Create, for a Job that the caller will wait for. With the runtime process, containers need
+  // no image. On a virtual clock, simulated containers end at once, unless the Job has a
+  // run-seconds annotation or an activeDeadlineSeconds.
+  virtual absl::StatusOr<std::string> StartJob(const std::string& manifest,
+                                               const std::string& name_space = "default") = 0;
+  // As WaitJob, but advances a virtual clock until the Job has ended, by 30 days at most.
+  virtual absl::StatusOr<JobResult> FinishJob(const ObjectRef& job, absl::Duration timeout) = 0;
 };
 
 }  // namespace skiff

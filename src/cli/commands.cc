@@ -132,10 +132,12 @@ absl::Status Run(const Common& common, const RunOptions& options) {
 absl::Status Check() {
   bool all = true;
   for (const HostCheck& check : CheckHost()) {
-    std::cout << (check.ok ? "ok      " : "missing ") << std::left << std::setw(26) << check.name
-              << check.detail << "\n";
+    std::cout << (check.ok         ? "ok      "
+                  : check.optional ? "off     "
+                                   : "missing ")
+              << std::left << std::setw(26) << check.name << check.detail << "\n";
     if (!check.ok) std::cout << "        remedy: " << check.remedy << "\n";
-    all = all && check.ok;
+    all = all && (check.ok || check.optional);
   }
   return all ? absl::OkStatus()
              : absl::FailedPreconditionError("this host lacks something that real pods need");

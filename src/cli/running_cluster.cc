@@ -1,6 +1,7 @@
 #include "cli/running_cluster.h"
 
 #include <fcntl.h>
+#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -28,9 +29,21 @@ std::string Variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
+std::string HomeDirectory() {
+  if (std::string home = Variable("HOME"); !home.empty()) return home;
+  const passwd* user = geteuid() == 0 ? nullptr : getpwuid(geteuid());
+  return user == nullptr ? "/root" : user->pw_dir;
+}
+
 std::string InKubeDirectory(absl::string_view name) {
-  const std::string home = Variable("HOME");
-  return absl::StrCat(home.empty() ? "/root" : home, "/.kube/", name);
+  return absl::StrCat(HomeDirectory(), "/.kube/", name);
+}
+
+// An ordinary user's follows the XDG Base Directory Specification.
+std::string UsualDataDir() {
+  if (geteuid() == 0) return kSystemDataDir;
+  const std::string base = Variable("XDG_DATA_HOME");
+  return absl::StrCat(base.empty() ? HomeDirectory() + "/.local/share" : base, "/skiff");
 }
 
 struct flock WholeFileLock() {
@@ -164,8 +177,8 @@ absl::StatusOr<std::string> FindDataDir(const std::string& given) {
                          SelectRunningCluster("--data-dir"));
   if (running) return running->data_dir;
   std::cerr << "Warning: no `skiff dev` is running; using the images of `skiff dev --data-dir "
-            << kSystemDataDir << "`\n";
-  return std::string(kSystemDataDir);
+            << UsualDataDir() << "`\n";
+  return UsualDataDir();
 }
 
 }  // namespace skiff::cli

@@ -52,6 +52,7 @@
 #include "cluster/workers/member_kubelet.h"
 #include "cluster/workers/server_leases.h"
 #include "cluster/workers/worker_routes.h"
+#include "cluster/workloads/workload_calls.h"
 #include "http/bind.h"
 
 namespace skiff {
@@ -62,7 +63,7 @@ constexpr int kPoolThreads = 4;
 // Of virtual time, until there is a leader and nodes are ready.
 constexpr absl::Duration kMembersMeet = absl::Minutes(2);
 
-class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
+class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
  public:
   LocalCluster(ClusterOptions options, ApiOverrides overrides)
       : options_(WithServerDefaults(std::move(options))),
@@ -98,6 +99,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
     nodes.devices_file = options_.devices;
     nodes.direct_routing = options_.direct_routing;
     nodes.eviction_hard = options_.eviction_hard;
+    nodes.process_env = options_.process_env;
     nodes.network = network_;
     nodes.reached_at = ReachedAt();
     if (virtual_time_ != nullptr) {
@@ -191,7 +193,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
 
   absl::Status Wait(const ObjectRef& object, const std::string& condition,
                     absl::Duration timeout) override {
-    return Inside([&] { return Told(objects_->Wait(object, condition, timeout)); });
+    return Inside([&] {
+      return Told(Explained(objects_->Wait(object, condition, timeout), object, timeout));
+    });
   }
   absl::StatusOr<std::unique_ptr<Subscription>> Watch(
       const ListQuery& query, std::function<void(WatchEvent)> on_event,
@@ -274,6 +278,12 @@ class LocalCluster final : public ObjectCalls<LocalCluster, Cluster> {
   template <typename Call>
   auto WithObjects(Call call) -> decltype(call(std::declval<Objects&>())) {
     return Inside([&] { return call(*objects_); });
+  }
+
+  absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override {
+    return Inside([&] {
+      return call({options_, *objects_, client(), AllNodes(), front_.get(), streams_});
+    });
   }
 
   // Those that wait for a slow disk, or for members of whom no majority answers.
@@ -797,7 +807,7 @@ absl::StatusOr<std::string> LocalCluster::Logs(const LogQuery& query) {
 absl::StatusOr<JobResult> LocalCluster::WaitJob(const ObjectRef& job, absl::Duration timeout) {
   return Inside([&]() -> absl::StatusOr<JobResult> {
     auto result = WaitForJob(*objects_, job, timeout);
-    if (!result.ok()) return Told(result.status());
+    if (!result.ok()) return Told(Explained(result.status(), job, timeout));
     return result;
   });
 }

@@ -30,6 +30,10 @@ absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
     result.succeeded = end->type() == "Complete";
     result.reason = end->reason();
     result.message = end->message();
+    if (!result.succeeded && object.meta().annotations().count(kCancelledAnnotation) != 0) {
+      result.reason = "Cancelled";
+      result.message = "the Job was cancelled";
+    }
     uid = object.meta().uid();
     return true;
   };

@@ -8,6 +8,9 @@
 
 namespace skiff::cluster {
 
+// Marks a Job that was cancelled through its handle.
+inline constexpr char kCancelledAnnotation[] = "skiff.dev/cancelled";
+
 // Waits until the job is Complete or Failed, both of which are results. kDeadlineExceeded.
 absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
                                      absl::Duration timeout);

@@ -115,6 +115,8 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.memory_bytes = options_.memory_bytes > 0 ? options_.memory_bytes : MachineMemory();
   node.disk_bytes = options_.disk_bytes > 0 ? options_.disk_bytes : DiskOf(options_.home);
   node.default_runtime = DefaultRuntime(options_);
+  // The usual 110 would make short Jobs queue. A /24 still has an address for each of these.
+  if (options_.runtime == RuntimeKind::kProcess) node.max_pods = 250;
   node.cluster_domain = options_.network.domain;
   node.shares_machine = options_.count > 1;
   node.eviction_thresholds = eviction_thresholds_;
@@ -157,6 +159,7 @@ absl::Status LocalNodes::OpenMachine() {
   }
   machine.underlay = worker::UnderlayAddressFor(options_.reached_at);
   machine.direct_routing = options_.direct_routing;
+  machine.process_env = options_.process_env;
   machine.client = client_;
   machine.kubelet_loop = loop_->uv();
   machine.pool = loops_->pool();

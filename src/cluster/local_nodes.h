@@ -51,6 +51,7 @@ struct LocalNodesOptions {
   std::string devices_file;
   bool direct_routing = false;
   std::string eviction_hard;
+  std::map<std::string, std::string> process_env;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
   api::ClusterNetwork network;
   std::string reached_at;  // The host part of this server's address; empty if it has none.

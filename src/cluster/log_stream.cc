@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "cluster/await.h"
 #include "cluster/callback.h"
+#include "cluster/workloads/workload_pods.h"
 
 namespace skiff::cluster {
 namespace {
@@ -50,7 +51,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
                                                         std::function<void(std::string)> on_data,
                                                         std::function<void(absl::Status)> on_end) {
   SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr found,
-                         objects.Get({"pods", query.name_space, query.pod}));
+                         FindTargetPod(objects, query.name_space, query.pod));
   const auto& pod = found->As<corev1::Pod>();
   if (pod.spec().node_name().empty()) {
     return absl::FailedPreconditionError(
@@ -63,7 +64,9 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
   }
   client::LogOptions options;
   options.container = query.container;
-  if (options.container.empty()) {
+  if (options.container.empty() && query.pod != pod.metadata().name()) {
+    options.container = DefaultContainerOf(pod);
+  } else if (options.container.empty()) {
     if (pod.spec().containers_size() != 1) {
       return absl::InvalidArgumentError(
           absl::StrCat("a container name must be specified for pod ", query.pod));
@@ -92,8 +95,8 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
   };
   auto stream = Await<std::unique_ptr<client::LogStream>>(
       loop, [&](client::Callback<std::unique_ptr<client::LogStream>> started) {
-        node->StreamLogs(query.name_space, query.pod, std::move(options), loop, std::move(sink),
-                         std::move(started));
+        node->StreamLogs(query.name_space, pod.metadata().name(), std::move(options), loop,
+                         std::move(sink), std::move(started));
       });
   // It is right to ask, only too early: the container is still waiting to start.
   if (absl::IsInvalidArgument(stream.status())) {

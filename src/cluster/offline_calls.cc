@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "cluster/datastore.h"
 #include "cluster/home.h"
 #include "cluster/member_identity.h"
@@ -12,6 +13,7 @@
 #include "skiff/cluster.h"
 #include "store/member_note.h"
 #include "store/snapshot_file.h"
+#include "worker/rootless.h"
 
 namespace skiff {
 
@@ -70,6 +72,12 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
 
 std::vector<HostCheck> CheckHost() {
   std::vector<HostCheck> out;
+  if (Rootless()) {
+    for (const runtime::CheckResult& check : worker::CheckRootless()) {
+      out.push_back({check.name, check.ok, check.detail, check.remedy, !out.empty()});
+    }
+    return out;
+  }
   for (const runtime::CheckResult& check : runtime::CheckHost()) {
     out.push_back({check.name, check.ok, check.detail, check.remedy});
   }

@@ -8,6 +8,7 @@
 #include "cluster/extensions.h"
 #include "controllers/controllers.h"
 #include "node/pressure.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::cluster {
 namespace {
@@ -64,9 +65,17 @@ absl::Status CheckOptions(const ClusterOptions& options) {
   }
   const bool real =
       options.runtime == RuntimeKind::kLinux || options.runtime == RuntimeKind::kProcess;
-  if (options.nodes > 0 && real && geteuid() != 0) {
-    return absl::PermissionDeniedError(
-        "running real pods needs root: run as root, choose the fake runtime, or take 0 nodes");
+  if (options.nodes > 0 && options.runtime == RuntimeKind::kLinux && geteuid() != 0) {
+    if (const auto space = runtime::OpenUserNamespace(); !space.ok()) {
+      return absl::PermissionDeniedError(absl::StrCat(
+          "running containers needs root or user namespaces (", space.status().message(),
+          "): choose the runtime process or fake, or ", runtime::UserNamespaceRemedy()));
+    }
+  }
+  for (const auto& [name, value] : options.process_env) {
+    if (!name.empty() && name.find('=') == std::string::npos) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("option process_env: \"", name, "\" is not the name of a variable"));
   }
   if (options.runtime == RuntimeKind::kCustom && options.extensions.runtimes.empty()) {
     return absl::InvalidArgumentError(

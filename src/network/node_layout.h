@@ -4,9 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "base/ipv4.h"
 
 namespace skiff::network {
@@ -39,6 +42,8 @@ struct NodeLayout {
   bool primary = true;
   // Set if the node uses direct routing: the subnet of the link that has the underlay address.
   std::optional<Subnet> direct_subnet = std::nullopt;
+  // Set without root: runs work in the namespaces that stand in for the host's.
+  std::function<absl::Status(absl::FunctionRef<absl::Status()>)> on_host = nullptr;
 
   uint32_t router() const { return RouterAddress(pods); }
   uint32_t host_address() const { return HostAddress(pods); }

@@ -104,6 +104,11 @@ absl::StatusOr<std::unique_ptr<NodeNamespace>> NodeNamespace::Open(NodeLayout la
     return absl::InvalidArgumentError(absl::StrCat(
         "subnet \"", layout.pods.ToString(), "\": a node's pod subnet has a length of 16 to 30"));
   }
+  if (const auto on_host = std::exchange(layout.on_host, nullptr)) {
+    absl::StatusOr<std::unique_ptr<NodeNamespace>> opened;
+    SKIFF_RETURN_IF_ERROR(on_host([&] { return (opened = Open(layout)).status(); }));
+    return opened;
+  }
   SKIFF_ASSIGN_OR_RETURN(NetworkNamespace host, NetworkNamespace::Current());
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink host_routing, Rtnetlink::Open(host));
   RemoveAbandonedNamespaces(host, &host_routing);

@@ -1,5 +1,6 @@
 #include "node/handlers.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -13,6 +14,7 @@
 #include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/user_namespace.h"
 #include "node/dial.h"
 #include "node/grpc_health.h"
 #include "node/http_get.h"
@@ -120,6 +122,19 @@ std::optional<absl::Status> SimulatedResult(const HandlerTarget& target, bool is
   return is_request && (host.empty() || target.host_network) ? result : std::nullopt;
 }
 
+// An ordinary user's host has no route to the pod network, so requests start inside the pod.
+bool MustEnterPod(const HandlerTarget& target) {
+  return target.shim_pid > 0 && Rootless() && !InUserNamespace();
+}
+
+absl::Status FromInsidePod(HandlerTarget target,
+                           absl::FunctionRef<absl::Status(const HandlerTarget&)> request) {
+  const std::string path = absl::StrCat("/proc/", std::exchange(target.shim_pid, 0), "/ns/net");
+  const UniqueFd network(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!network.valid()) return ErrnoStatus(errno, "enter the pod's network");
+  return RunInOwnedNetwork(network.get(), [&] { return request(target); });
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> RunProbe(const corev1::Probe& probe, const HandlerTarget& target) {
@@ -130,6 +145,13 @@ absl::StatusOr<std::string> RunProbe(const corev1::Probe& probe, const HandlerTa
   if (const auto simulated = SimulatedResult(target, !handler.has_exec(), host)) {
     SKIFF_RETURN_IF_ERROR(*simulated);
     return "";
+  }
+  if (!handler.has_exec() && MustEnterPod(target)) {
+    absl::StatusOr<std::string> result;
+    SKIFF_RETURN_IF_ERROR(FromInsidePod(target, [&](const HandlerTarget& inside) {
+      return (result = RunProbe(probe, inside)).status();
+    }));
+    return result;
   }
   if (handler.has_http_get()) return ProbeHttp(handler.http_get(), target, timeout);
   SKIFF_RETURN_IF_ERROR(handler.has_tcp_socket() ? ProbePort(handler.tcp_socket(), target, timeout)
@@ -146,6 +168,10 @@ absl::Status RunHook(const corev1::LifecycleHandler& hook, const HandlerTarget& 
   }
   if (hook.has_exec()) {
     return ExecIn({hook.exec().command().begin(), hook.exec().command().end()}, target, timeout);
+  }
+  if (hook.has_http_get() && MustEnterPod(target)) {
+    return FromInsidePod(
+        target, [&](const HandlerTarget& inside) { return RunHook(hook, inside, timeout); });
   }
   if (hook.has_http_get()) {
     // Whatever it answers: the hook was told.

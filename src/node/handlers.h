@@ -24,6 +24,7 @@ struct HandlerTarget {
   const Clock* clock = nullptr;
   bool host_network = false;
   std::string handler;  // Which probe or hook this is, as Runtime::SimulateHandler names them.
+  int64_t shim_pid = 0;
 };
 
 // Asks once. OK: success, with what is to be said of it all the same, if anything. The message of a

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "node/timed_syscall.h"
 
 namespace skiff::node {
@@ -73,6 +74,10 @@ std::vector<NfsMountCall> NfsMountCalls(const NfsExport& nfs, const std::string&
 }
 
 absl::Status MountNfs(const NfsExport& nfs, const std::string& target) {
+  if (Rootless()) {
+    return absl::PermissionDeniedError(
+        "mounting NFS needs root: mount the export on the host and use a hostPath volume");
+  }
   SKIFF_ASSIGN_OR_RETURN(const std::string address, ResolveNfsServer(nfs.server));
   absl::Status result;
   for (const NfsMountCall& call : NfsMountCalls(nfs, address)) {

@@ -12,6 +12,7 @@
 #include "api/time.h"
 #include "base/notification.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "node/local_path_deleter.h"
 #include "node/pod_refusal.h"
 #include "node/pod_spec.h"
@@ -532,6 +533,8 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   if (runtime != "fake") places.volumes_dir = VolumesDir(uid);
   places.on_host = runtime == "process";
   if (runtime == "linux" || places.on_host) places.files_dir = VolumesDir(uid) + "/..files";
+  places.host_resolvers =
+      Rootless() && !places.files_dir.empty() && NetworkOf(*pod.runtime) == nullptr;
   places.local_path_dir = LocalPathDir(options_.state_dir);
   places.log_dir = absl::StrCat(options_.state_dir, "/logs/", uid);
   places.node_name = options_.name;

@@ -128,7 +128,14 @@ HandlerTarget Node::TargetOf(const std::string& uid, const Pod& pod,
                              const corev1::Container& container) const {
   const bool simulated = pod.runtime->name() == "fake";
   const bool host_network = pod.object->As<corev1::Pod>().spec().host_network();
-  return {container, simulated ? "" : pod.ip, uid, pod.runtime, &loop_->clock(), host_network, ""};
+  return {container,
+          simulated ? "" : pod.ip,
+          uid,
+          pod.runtime,
+          &loop_->clock(),
+          host_network,
+          "",
+          pod.state ? pod.state->head_pid : 0};
 }
 
 // Runs beside the pod's other actions.

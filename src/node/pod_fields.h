@@ -37,6 +37,8 @@ struct PodPlaces {
   std::string cluster_domain = "cluster.local";
   // The pod runs in the host's file system and network, and gets only a resolv.conf.
   bool on_host = false;
+  // Without root, the pod may be on the host's network, from which no Service can be reached.
+  bool host_resolvers = false;
 };
 
 // $(NAME) becomes the variable's value, the last one of that name; $$ a dollar sign; an unknown

@@ -156,12 +156,12 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
                        (policy == "ClusterFirst" && !pod.spec().host_network());
   Dns dns;
   if (policy != "None") dns = Parse(machine);
-  if (policy != "None" && !pod.spec().host_network() && !places.on_host) {
+  if (policy != "None" && !pod.spec().host_network() && !places.on_host && !places.host_resolvers) {
     // The pod's loopback is its own. Cluster DNS reaches the host's loopback on its behalf.
     std::erase_if(dns.nameservers, IsLoopbackNameserver);
     if (dns.nameservers.empty()) dns.nameservers = places.cluster_dns;
   }
-  if (cluster && !places.cluster_dns.empty()) {
+  if (cluster && !places.cluster_dns.empty() && !places.host_resolvers) {
     dns.nameservers = places.cluster_dns;
     const std::string& domain = places.cluster_domain;
     std::vector<std::string> searches = {absl::StrCat(pod.metadata().namespace_(), ".svc.", domain),
@@ -207,7 +207,8 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
       {"/etc/hostname", "hostname",
        absl::StrCat(host ? machine_name : KernelNameOf(pod, places), "\n")},
       {"/etc/resolv.conf", "resolv.conf",
-       ResolvConf(pod, places, MachineResolvConf(host || places.on_host))}};
+       ResolvConf(pod, places,
+                  MachineResolvConf(host || places.on_host || places.host_resolvers))}};
   for (const File& file : files) {
     const bool taken =
         std::any_of(container.volume_mounts().begin(), container.volume_mounts().end(),

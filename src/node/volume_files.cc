@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::node {
 namespace {
@@ -28,7 +29,7 @@ absl::Status MakeDir(const std::string& path, std::optional<int64_t> group) {
   if (mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) return ErrnoStatus(errno, path);
   chmod(path.c_str(), 0755);  // Past the process's umask.
   if (!group) return absl::OkStatus();
-  if (chown(path.c_str(), static_cast<uid_t>(-1), static_cast<gid_t>(*group)) != 0) {
+  if (chown(path.c_str(), static_cast<uid_t>(-1), runtime::MappedId(*group)) != 0) {
     return ErrnoStatus(errno, absl::StrCat("give ", path, " to fsGroup ", *group));
   }
   chmod(path.c_str(), 02775);
@@ -40,10 +41,10 @@ absl::Status WriteFile(const std::string& path, const VolumeFile& file,
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, path);
   SKIFF_RETURN_IF_ERROR(WriteAll(fd.get(), file.content, path));
-  if (file.owner && fchown(fd.get(), *file.owner, static_cast<gid_t>(-1)) != 0) {
+  if (file.owner && fchown(fd.get(), runtime::MappedId(*file.owner), static_cast<gid_t>(-1)) != 0) {
     return ErrnoStatus(errno, absl::StrCat("give ", path, " to the user ", *file.owner));
   }
-  if (group && fchown(fd.get(), static_cast<uid_t>(-1), static_cast<gid_t>(*group)) != 0) {
+  if (group && fchown(fd.get(), static_cast<uid_t>(-1), runtime::MappedId(*group)) != 0) {
     return ErrnoStatus(errno, absl::StrCat("give ", path, " to fsGroup ", *group));
   }
   if (fchmod(fd.get(), (file.mode & 0777) | (group ? 0440 : 0)) != 0) {
@@ -63,7 +64,7 @@ bool SameFile(const fs::path& path, const VolumeFile& file, std::optional<int64_
   if (lstat(path.c_str(), &info) != 0 || !S_ISREG(info.st_mode)) return false;
   if (static_cast<size_t>(info.st_size) != file.content.size()) return false;
   if ((info.st_mode & 0777) != ((file.mode & 0777) | (group ? 0440u : 0u))) return false;
-  if (file.owner && info.st_uid != *file.owner) return false;
+  if (file.owner && info.st_uid != runtime::MappedId(*file.owner)) return false;
   // A container may have a lease on it, which would hold up who opens it.
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   std::string content(file.content.size(), '\0');

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "node/mounts.h"
 #include "node/pod_token.h"
@@ -24,6 +25,7 @@
 #include "node/storage_volumes.h"
 #include "node/volume_files.h"
 #include "runtime/file_tree.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::node {
 namespace {
@@ -115,7 +117,8 @@ absl::Status AddToken(const Context& in, const corev1::ServiceAccountTokenProjec
     return absl::NotFoundError(absl::StrCat("the API gave no token for the service account \"",
                                             in.pod.spec().service_account_name(), "\""));
   }
-  const std::optional<uid_t> user = UserOfAll(in.pod.spec());
+  const std::optional<uid_t> user =
+      Rootless() && in.places.on_host ? std::nullopt : UserOfAll(in.pod.spec());
   const auto& request = found->second->As<authenticationv1::TokenRequest>();
   (*out)[source.path()] = {request.status().token(), user || GroupOf(in.pod) ? 0600 : mode, user};
   return absl::OkStatus();
@@ -185,7 +188,7 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
         absl::StrCat("emptyDir.medium \"", source.medium(),
                      "\" is not supported by this node: leave it out or use Memory"));
   }
-  if (source.medium() == "Memory") {
+  if (source.medium() == "Memory" && !Rootless()) {
     if (runtime::IsMountRoot(dir) && IsTmpfs(dir)) return absl::OkStatus();
     SKIFF_RETURN_IF_ERROR(MakeDir(dir, 0777));
     SKIFF_ASSIGN_OR_RETURN(const api::Quantity limit,
@@ -202,7 +205,7 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
   const std::string whole = dir + "..new";  // No volume has such a name.
   SKIFF_RETURN_IF_ERROR(MakeDir(whole, 0777));
   if (group) {
-    if (chown(whole.c_str(), static_cast<uid_t>(-1), static_cast<gid_t>(*group)) != 0) {
+    if (chown(whole.c_str(), static_cast<uid_t>(-1), runtime::MappedId(*group)) != 0) {
       return ErrnoStatus(errno, absl::StrCat("fsGroup ", *group));
     }
     chmod(whole.c_str(), 02777);
@@ -223,7 +226,8 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
     return source.host_path().path();
   }
   if (source.has_empty_dir()) {
-    SKIFF_RETURN_IF_ERROR(MakeEmptyDir(volume, dir, GroupOf(in.pod)));
+    SKIFF_RETURN_IF_ERROR(
+        runtime::AsFileOwner([&] { return MakeEmptyDir(volume, dir, GroupOf(in.pod)); }));
     return dir;
   }
   SKIFF_ASSIGN_OR_RETURN(const auto files, FilesOf(in, volume));
@@ -232,7 +236,8 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
         "this node does not support its source: use emptyDir, hostPath, configMap, secret, "
         "downwardAPI, projected, persistentVolumeClaim, ephemeral or nfs");
   }
-  SKIFF_RETURN_IF_ERROR(PublishFiles(dir, *files, GroupOf(in.pod)));
+  SKIFF_RETURN_IF_ERROR(
+      runtime::AsFileOwner([&] { return PublishFiles(dir, *files, GroupOf(in.pod)); }));
   return dir;
 }
 
@@ -370,7 +375,9 @@ absl::Status UpdateVolumes(const corev1::Pod& pod, const PodPlaces& places,
     if (access(dir.c_str(), F_OK) != 0) continue;  // Not made yet.
     const auto files = FilesOf({pod, places, references}, volume);
     absl::Status updated = files.status();
-    if (files.ok() && *files) updated = PublishFiles(dir, **files, GroupOf(pod));
+    if (files.ok() && *files) {
+      updated = runtime::AsFileOwner([&] { return PublishFiles(dir, **files, GroupOf(pod)); });
+    }
     if (!updated.ok()) result.Update(MountFailure(volume, updated));
   }
   return result;
@@ -432,11 +439,20 @@ absl::Status StageSubPath(const std::string& volume, const std::string& sub_path
     return absl::InvalidArgumentError(
         absl::StrCat("subPath \"", sub_path, "\" must be relative, without '..'"));
   }
-  SKIFF_ASSIGN_OR_RETURN(const UniqueFd place, OpenSubPath(volume, sub_path));
+  absl::StatusOr<UniqueFd> opened;
+  SKIFF_RETURN_IF_ERROR(
+      runtime::AsFileOwner([&] { return (opened = OpenSubPath(volume, sub_path)).status(); }));
+  const UniqueFd place = *std::move(opened);
   struct stat info;
   if (fstat(place.get(), &info) != 0) return ErrnoStatus(errno, sub_path);
   std::error_code error;
   fs::create_directories(fs::path(staging).parent_path(), error);
+  if (Rootless()) {  // The shim resolves this link; see open_source() in head/script.c.
+    const fs::path resolved = fs::read_symlink(absl::StrCat("/proc/self/fd/", place.get()), error);
+    unlink(staging.c_str());
+    if (!error) fs::create_symlink("//" + resolved.string(), staging, error);
+    return error ? ErrnoStatus(error.value(), staging) : absl::OkStatus();
+  }
   if (S_ISDIR(info.st_mode)) {
     SKIFF_RETURN_IF_ERROR(MakeDir(staging, 0700));
   } else if (!UniqueFd(open(staging.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600)).valid()) {
@@ -455,6 +471,7 @@ std::string StagingDir(const std::string& volumes_dir) {
 
 absl::Status RemoveStaging(const std::string& volumes_dir) {
   const std::string dir = StagingDir(volumes_dir);
+  if (Rootless()) return runtime::RemoveTree(dir);
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(dir, error)) {
     // Not a mount any more: EINVAL.

@@ -15,6 +15,8 @@
 #include "absl/strings/string_view.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/user_namespace.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::runtime {
 namespace {
@@ -193,11 +195,23 @@ class Regrouping : public TreeWalk {
 bool IsMountRoot(const std::string& path) { return IsMountRootAt(AT_FDCWD, path.c_str()); }
 
 absl::Status GiveTreeToGroup(const std::string& dir, gid_t group) {
-  return Regrouping(group).Apply(dir);
+  return AsFileOwner([&] { return Regrouping(MappedId(group)).Apply(dir); });
 }
 
-int64_t DiskUsage(const std::string& dir) { return Measuring().Bytes(dir); }
+int64_t DiskUsage(const std::string& dir) {
+  int64_t bytes = 0;
+  AsFileOwner([&] {
+    bytes = Measuring().Bytes(dir);
+    return absl::OkStatus();
+  }).IgnoreError();
+  return bytes;
+}
 
-absl::Status RemoveTree(const std::string& path) { return Removing().Remove(path); }
+absl::Status RemoveTree(const std::string& path) {
+  absl::Status removed = Removing().Remove(path);
+  // Containers leave files of subordinate users, and directories without permissions.
+  if (removed.ok() || !Rootless()) return removed;
+  return AsFileOwner([&] { return Removing().Remove(path); });
+}
 
 }  // namespace skiff::runtime

@@ -11,6 +11,7 @@
 #include "base/fnv1a.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "network/host_inspection.h"
 #include "network/kernel/socket_mark.h"
 #include "network/vxlan/direct_routes.h"
@@ -87,14 +88,25 @@ Machine::~Machine() { Stop(/*remove=*/false).IgnoreError(); }
 absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   const int index = static_cast<int>(nodes_.size());
   NodeParts& parts = nodes_.emplace_back();
+  if (Rootless() && index == 0) {
+    rootless_ = std::make_unique<RootlessHost>(
+        options_.data_dir, kubelet->default_runtime == "linux" && options_.underlay == 0);
+    rootless_->ReportLimits(kubelet->name, options_.client, options_.kubelet_loop,
+                            Logger(options_.sink, "rootless"));
+  }
   SKIFF_RETURN_IF_ERROR(OpenRuntimes(index, *kubelet, &parts));
+  kubelet->runtimes["linux"] = parts.containers.get();
+  kubelet->runtimes["process"] = parts.processes.get();
+  if (rootless_ != nullptr) {
+    kubelet->host_ip = RootlessHost::HostAddress();
+    if (rootless_->network() == nullptr) return absl::OkStatus();
+  }
   SKIFF_ASSIGN_OR_RETURN(const network::NodeLayout layout, Register(index, kubelet));
   SKIFF_RETURN_IF_ERROR(OpenNetwork(index, layout, &parts));
   SKIFF_RETURN_IF_ERROR(ServeDns(parts.network.get()));
   parts.network->AwaitServices();
-  kubelet->runtimes["linux"] = parts.containers.get();
-  kubelet->runtimes["process"] = parts.processes.get();
   kubelet->networks["linux"] = parts.network->pods();
+  if (rootless_ != nullptr) return absl::OkStatus();
   kubelet->host_ip = FormatIpv4(layout.node_address());
   if (index != 0) return absl::OkStatus();
   for (const network::NetworkFinding& finding : network::CheckFirewall()) {
@@ -112,6 +124,11 @@ absl::Status Machine::OpenRuntimes(int index, const node::NodeOptions& kubelet, 
   sandbox.logger = Logger(options_.sink, kubelet.name);
   sandbox.state_dir = kubelet.state_dir + "/linux";
   sandbox.images = options_.images;
+  if (rootless_ != nullptr) {
+    sandbox.user_namespace = rootless_->user_namespace();
+    sandbox.pod_network = rootless_->network() != nullptr;
+    sandbox.process_env = options_.process_env;
+  }
   SKIFF_ASSIGN_OR_RETURN(parts->containers, runtime::SandboxRuntime::Open(sandbox));
   sandbox.state_dir = kubelet.state_dir + "/process";
   sandbox.images = nullptr;
@@ -125,6 +142,10 @@ absl::StatusOr<network::NodeLayout> Machine::Register(int index, node::NodeOptio
                              .state_dir = kubelet->state_dir,
                              .underlay = options_.underlay,
                              .primary = index == 0};
+  if (rootless_ != nullptr) {
+    layout.underlay = 0;
+    layout.on_host = [host = rootless_->network()](auto work) { return host->Run(work); };
+  }
   SKIFF_ASSIGN_OR_RETURN(layout.services, Subnet::Parse(options_.network.service_cidr));
   const absl::StatusOr<Subnet> configured = Subnet::Parse(options_.network.cluster_cidr);
   std::optional<Subnet> previous = ReadSubnet(kubelet->state_dir);
@@ -186,6 +207,7 @@ absl::Status Machine::OpenNetwork(int index, const network::NodeLayout& layout, 
       logger.Error("cannot reconnect pod %s: %s", pod.uid, attached.status().message());
     }
   }
+  if (rootless_ != nullptr) return absl::OkStatus();
   SKIFF_ASSIGN_OR_RETURN(const runtime::Cgroups cgroups, runtime::Cgroups::Detect());
   absl::Status marked = cgroups.MakeBare(parts->cgroup);
   if (marked.ok()) {
@@ -211,6 +233,7 @@ absl::Status Machine::ServeDns(network::NodeNetwork* network) {
 absl::StatusOr<std::vector<UniqueFd>> Machine::BindApi() {
   std::vector<UniqueFd> sockets;
   for (const NodeParts& parts : nodes_) {
+    if (parts.network == nullptr) continue;
     SKIFF_ASSIGN_OR_RETURN(
         sockets.emplace_back(),
         parts.network->BindForService(kApiService, SOCK_STREAM, api::kApiServicePort));
@@ -248,6 +271,9 @@ absl::Status Machine::Stop(bool remove) {
     if (parts.network != nullptr && remove) result.Update(parts.network->Stop(/*remove=*/true));
   }
   nodes_.clear();
+  if (rootless_ != nullptr && rootless_->network() != nullptr && remove)
+    rootless_->network()->Remove();
+  rootless_.reset();
   network_loop_.Stop();
   return result;
 }

@@ -16,6 +16,7 @@
 #include "node/node.h"
 #include "runtime/image/image_store.h"
 #include "runtime/linux/sandbox_runtime.h"
+#include "worker/rootless.h"
 
 namespace skiff::worker {
 
@@ -27,6 +28,7 @@ struct MachineOptions {
   // The address at which other machines reach this one, or 0 if the cluster is local to it.
   uint32_t underlay = 0;
   bool direct_routing = false;
+  std::map<std::string, std::string> process_env;  // As ClusterOptions::process_env.
 
   // These outlive the machine.
   client::Client* client = nullptr;
@@ -75,6 +77,7 @@ class Machine {
   const MachineOptions options_;
   UvExecutor network_loop_{"skiff-network"};
   network::dns::ClusterDns dns_;
+  std::unique_ptr<RootlessHost> rootless_;  // Null for root.
   std::vector<NodeParts> nodes_;
 };
 

@@ -13,6 +13,7 @@ TEST(NullOptionsAndHandlesAreIgnored) {
   skiff_options_set_service_node_port_range(NULL, "x");
   skiff_options_set_registries(NULL, "x");
   skiff_options_set_devices(NULL, "x");
+  skiff_options_set_process_env(NULL, "x", "y");
   skiff_options_set_direct_routing(NULL, 1);
   skiff_options_set_eviction_hard(NULL, "none");
   skiff_options_set_cluster_domain(NULL, "x");

@@ -216,12 +216,12 @@ class EmbeddedServerTest(unittest.TestCase):
                                  condition)
             self.assertEqual(embedded.exec("deploy/web", "echo hi").stdout, b"hi\n")
 
-    def test_exec_needs_a_listener(self):
+    def test_exec_needs_no_listener(self):
         with skiff.Cluster(runtime="fake") as cluster:
             cluster.create(pod("shell"))
             cluster.wait("pod", "shell", "condition=Ready", timeout=SOON)
-            with self.assertRaisesRegex(skiff.UnsupportedError, "listen="):
-                cluster.exec("shell", "true")
+            self.assertEqual(cluster.exec("shell", "echo hi"), skiff.ExecResult(0, b"hi\n", b""))
+            self.assertEqual(cluster.exec("shell", "exit 3").exit_code, 3)
 
 
 class BodyTest(unittest.TestCase):

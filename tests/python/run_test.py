@@ -48,6 +48,15 @@ class VirtualClockTest(unittest.TestCase):
             ends.add((cluster.now - start, result.containers[0].pod))
         self.assertEqual(len(ends), 1)
 
+    def test_run_job_ends_an_ordinary_manifest(self):
+        cluster = self.open()
+        manifest = """{apiVersion: batch/v1, kind: Job, metadata: {name: %s}, spec: {%s template: {
+          spec: {restartPolicy: Never, containers: [{name: main, image: x}], initContainers: [
+            {name: setup, image: x}, {name: proxy, image: x, restartPolicy: Always}]}}}}"""
+        self.assertTrue(cluster.run_job(manifest % ("plain", ""), timeout=SOON).succeeded)
+        limited = manifest % ("limited", "activeDeadlineSeconds: 60,")
+        self.assertEqual(cluster.run_job(limited, timeout=SOON).reason, "DeadlineExceeded")
+
     def test_a_handle_lets_time_pass(self):
         cluster = self.open()
         day = {"fake.skiff.dev/run-seconds": "86400"}

@@ -92,6 +92,10 @@ class Backend(ABC):
         """Returns the manifest of one object as `create` will send it."""
         return manifest
 
+    def _start_job(self, manifest: Manifest, namespace: str) -> Object:
+        """Creates a Job that the caller will wait for."""
+        return self.create(manifest, namespace)
+
     def _simulates_pods(self) -> bool:
         """Returns whether pods without a runtime class are known to be simulated."""
         return False

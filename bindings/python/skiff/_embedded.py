@@ -3,10 +3,12 @@ from __future__ import annotations
 
 import builtins
 import contextlib
+import ctypes
+import json
 import os
 
 from . import errors
-from ._arguments import Manifest, Manifests, text
+from ._arguments import Manifest, Manifests, number, text
 from ._arguments import manifest as encode
 from ._backend import Object, Stream
 from ._library import lib
@@ -14,16 +16,24 @@ from ._manifests import (
     checked_patch,
     from_model,
     is_model,
-    merge_patch,
     parse,
     read_file,
     set_process_runtime,
 )
 from .client import Client
 from .harness import Harness
+from .streams import LogStream
 
-_SCALABLE = {("apps/v1", "Deployment"), ("apps/v1", "ReplicaSet"), ("apps/v1", "StatefulSet"),
-             ("v1", "ReplicationController")}
+
+class _ExecStream(LogStream):
+    """Ends with the Status object that an API server would send for the exit code."""
+
+    def next(self, timeout: float | None = None) -> bytes | None:
+        piece = super().next(timeout)
+        if not piece or piece[0] != 3:
+            return piece
+        cause = {"reason": "ExitCode", "message": piece[1:].decode()}
+        return piece[:1] + json.dumps({"details": {"causes": [cause]}}).encode()
 
 
 class Embedded(Harness, Client):
@@ -44,25 +54,13 @@ class Embedded(Harness, Client):
     def patch(self, kind: str, name: str, patch: Object, namespace: str = "") -> Object:
         """Applies a JSON merge patch: None removes a key, and a list replaces the whole list.
         Returns the object as stored."""
-        patch = checked_patch(patch)
-        while True:
-            live = self.get(kind, name, namespace)
-            patched = merge_patch(live, patch)
-            meta = patched.get("metadata", {})
-            if (any(patched.get(key) != live[key] for key in ("apiVersion", "kind"))
-                    or any(meta.get(key) != live["metadata"].get(key)
-                           for key in ("name", "namespace"))):
-                raise errors.InvalidError(f"cannot patch {kind}/{name}: a patch must not change "
-                                          "apiVersion, kind, name or namespace")
-            version = live["metadata"]["resourceVersion"]
-            pinned = patch.get("metadata", {}).get("resourceVersion")
-            meta["resourceVersion"] = pinned or version
-            try:
-                return self.update(patched, namespace)
-            except errors.ConflictError:
-                if pinned or self.get(kind, name, namespace)["metadata"][
-                        "resourceVersion"] == version:
-                    raise
+        stored: Object = self._ask(lib.skiff_patch, text(kind), text(namespace), text(name), None,
+                                   json.dumps(checked_patch(patch)).encode())
+        return stored
+
+    def _start_job(self, manifest: Manifest, namespace: str) -> Object:
+        created: Object = self._ask(lib.skiff_job_start, encode(manifest), text(namespace))
+        return created
 
     def _apply(self, manifest: Manifest, namespace: str) -> builtins.list[dict[str, str]]:
         return Harness.apply(self, self._with_runtime_class(manifest), namespace)
@@ -84,41 +82,15 @@ class Embedded(Harness, Client):
         return encoded
 
     def _scale(self, kind: str, name: str, replicas: int, namespace: str) -> None:
-        live = self.get(kind, name, namespace)
-        path = self._replicas_path(live["apiVersion"], live["kind"])
-        if path is None:
-            raise errors.InvalidError(f"cannot scale {kind}/{name}: it has no scale subresource")
-        *parents, last = path.strip(".").split(".")
-        patch: Object = {last: replicas}
-        for key in reversed(parents):
-            patch = {key: patch}
-        self.patch(kind, name, patch, namespace)
-
-    def _replicas_path(self, api_version: str, kind: str) -> str | None:
-        if (api_version, kind) in _SCALABLE:
-            return ".spec.replicas"
-        for definition in self.list("customresourcedefinitions"):
-            spec = definition["spec"]
-            for version in spec["versions"]:
-                scale = version.get("subresources", {}).get("scale")
-                if (scale and spec["names"]["kind"] == kind
-                        and f"{spec['group']}/{version['name']}" == api_version):
-                    return str(scale["specReplicasPath"])
-        return None
+        self._call(lib.skiff_scale, text(kind), text(namespace), text(name), number(replicas, 32))
 
     def _open_exec(self, pod: str, container: str, namespace: str,
                    command: builtins.list[str]) -> Stream[bytes]:
-        if not self._url:
-            raise errors.UnsupportedError(
-                f"cannot exec in pod {pod}: exec uses the HTTP API, which this cluster does not "
-                'serve; open it with listen="127.0.0.1:0"')
-        from . import _kubeconfig
-        from ._discovery import PODS
-        from ._http import Transport
-        from ._remote_streams import ExecStream
-
-        return ExecStream(Transport(_kubeconfig.load(self._kubeconfig, None)),
-                          PODS.path(namespace or self.namespace, pod), container, command)
+        words = (ctypes.c_char_p * (len(command) + 1))(*map(text, command), None)
+        out = ctypes.c_void_p()
+        self._call(lib.skiff_exec_open, text(namespace), text(pod), text(container), words,
+                   ctypes.byref(out))
+        return _ExecStream(self, out)
 
     def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
         self._call(lib.skiff_wait, text(kind), text(namespace), text(name), text(condition), 0)

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import ctypes
-import ctypes.util
 import os
 import select
 import sys
@@ -20,7 +19,9 @@ def _candidates() -> Iterator[str]:
     yield str(here / "libskiff.so")
     if len(here.parents) > 2:
         yield str(here.parents[2] / "build" / "libskiff.so")
-    found = ctypes.util.find_library("skiff")
+    from ctypes.util import find_library  # It would slow down every `import skiff`.
+
+    found = find_library("skiff")
     if found:
         yield found
 
@@ -67,6 +68,7 @@ _FUNCTIONS = {
     "skiff_options_set_datastore": (None, _V, _S, _S, _S, _S, _S, ctypes.c_int64),
     "skiff_options_set_encryption_key_file": (None, _V, _S),
     "skiff_options_set_audit": (None, _V, _S, _S, ctypes.c_int, ctypes.c_int),
+    "skiff_options_set_process_env": (None, _V, _S, _S),
     "skiff_options_set_direct_routing": (None, _V, ctypes.c_int),
     "skiff_options_set_verbosity": (None, _V, _I),
     "skiff_options_free": (None, _PV),
@@ -91,6 +93,10 @@ _FUNCTIONS = {
     "skiff_watch_next": (_I, _V, _L, ctypes.POINTER(_I), _PV, _PV),
     "skiff_watch_free": (None, _PV),
     "skiff_logs": (_I, _V, _S, _S, _S, _L, _PV, _PZ, _PV),
+    "skiff_patch": (_I, _V, _S, _S, _S, _S, _S, _PV, _PV),
+    "skiff_scale": (_I, _V, _S, _S, _S, ctypes.c_int32, _PV),
+    "skiff_exec_open": (_I, _V, _S, _S, _S, ctypes.POINTER(_S), _PV, _PV),
+    "skiff_job_start": (_I, _V, _S, _S, _PV, _PV),
     "skiff_logs_open": (_I, _V, _S, _S, _S, _L, _PV, _PV),
     "skiff_log_stream_fd": (_I, _V),
     "skiff_log_stream_next": (_I, _V, _L, _PV, _PZ, _PV),

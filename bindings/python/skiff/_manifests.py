@@ -128,19 +128,6 @@ def set_process_runtime(item: Object) -> bool:
     return True
 
 
-def merge_patch(target: Any, patch: Any) -> Any:
-    """Returns `target` with a JSON merge patch (RFC 7386) applied."""
-    if not isinstance(patch, dict):
-        return patch
-    merged = dict(target) if isinstance(target, dict) else {}
-    for key, value in patch.items():
-        if value is None:
-            merged.pop(key, None)
-        else:
-            merged[key] = merge_patch(merged.get(key), value)
-    return merged
-
-
 def checked_patch(patch: object) -> Object:
     """Returns a copy of a merge patch in plain JSON values."""
     if not isinstance(patch, dict):

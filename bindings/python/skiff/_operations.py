@@ -217,7 +217,7 @@ class Operations:
         else:
             watch = await self.io.open(self.backend.watch, JOBS)
         with watch:
-            created = await self.io.call(self.backend.create, manifest, namespace)
+            created = await self.io.call(self.backend._start_job, manifest, namespace)
             return await self._job_end(watch, created["metadata"], deadline, True)
 
     async def finish_job(self, name: str, namespace: str, deadline: Deadline) -> JobResult:

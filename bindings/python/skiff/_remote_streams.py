@@ -11,7 +11,7 @@ from . import errors
 from ._backend import Object, Reconnecting
 from ._http import WOULD_BLOCK, Body, Query, Transport, shut_down, status_error, wait_readable
 from ._library import Deadline
-from .streams import Event
+from .streams import Event, iterate_events
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -205,15 +205,7 @@ class RemoteWatch(_Polled[Event], Reconnecting):
             body.close()
 
     def __iter__(self) -> Iterator[Event]:
-        while not self.closed:
-            try:
-                event = self.next()
-            except ValueError:
-                if self.closed:
-                    return
-                raise
-            if event is not None:
-                yield event
+        return iterate_events(self)
 
 
 class ExecStream(_Polled[bytes]):

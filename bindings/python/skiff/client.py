@@ -144,8 +144,9 @@ class Client(Backend):
 
     def run_job(self, manifest: Manifest, namespace: str = "",
                 timeout: float | None = None) -> JobResult:
-        """Creates a Job and waits for it to end; on a virtual clock, lets time pass. The Job stays,
-        with its pods and their logs."""
+        """Creates a Job and waits for it to end; on a virtual clock, lets time pass, and simulated
+        containers end at once unless the Job has a run-seconds annotation or an
+        activeDeadlineSeconds. The Job stays, with its pods and their logs."""
         return complete(self._operations.run_job(manifest, namespace, Deadline(timeout)))
 
     def wait_job(self, name: str, namespace: str = "", timeout: float | None = None) -> JobResult:
@@ -174,7 +175,7 @@ class Client(Backend):
     def exec(self, pod: str, command: str | Sequence[str], container: str | None = None,
              namespace: str = "", timeout: float | None = None) -> ExecResult:
         """Runs a command in a running container, without input, and waits for it. `pod` is as in
-        `logs`, and a str command is passed to `sh -c`. An embedded cluster needs `listen`."""
+        `logs`, and a str command is passed to `sh -c`."""
         return complete(self._operations.exec(pod, command_words(command), container, namespace,
                                               Deadline(timeout)))
 

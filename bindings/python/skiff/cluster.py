@@ -4,6 +4,7 @@ from __future__ import annotations
 import ctypes
 import json
 import os
+import sys
 import warnings
 import weakref
 from typing import Any, Iterable, List, Mapping
@@ -27,6 +28,16 @@ def check_host() -> list[dict[str, Any]]:
     out, error = ctypes.c_void_p(), ctypes.c_void_p()
     errors.check(lib.skiff_check_host(ctypes.byref(out), ctypes.byref(error)), error)
     return json.loads(take(out))
+
+
+def _virtual_environment() -> dict[str, str]:
+    """Returns the variables that activate this interpreter's virtual environment, if it has one."""
+    if sys.prefix == sys.base_prefix:
+        return {}
+    programs, path = os.path.join(sys.prefix, "bin"), os.environ.get("PATH", os.defpath)
+    if path.split(os.pathsep)[0] != programs:
+        path = programs + os.pathsep + path
+    return {"VIRTUAL_ENV": sys.prefix, "PATH": path}
 
 
 def _abandon(handle: Handle, callbacks: List[Any]) -> None:
@@ -130,6 +141,8 @@ class Cluster(Members, Embedded):
                 options, _text(None if devices is None else os.fsencode(devices)))
             lib.skiff_options_set_direct_routing(options, int(direct_routing))
             lib.skiff_options_set_eviction_hard(options, _text(eviction_hard))
+            for name, value in _virtual_environment().items():
+                lib.skiff_options_set_process_env(options, name.encode(), os.fsencode(value))
             set_member(options, member)
             set_server_options(options, datastore, encryption_key_file, audit)
             set_options(options, clock, seed, permute_order, controllers_off, members)

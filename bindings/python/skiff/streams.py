@@ -5,7 +5,7 @@ import ctypes
 import json
 import weakref
 from dataclasses import dataclass
-from typing import Any, Callable, Iterator, Optional, Tuple, TypeVar
+from typing import Any, Callable, Iterator, Optional, Protocol, Tuple, TypeVar
 
 from . import errors
 from ._library import Deadline, Handle, Signal, lib, run_apart, take
@@ -79,6 +79,25 @@ class _Stream:
             self._signal.wait(deadline.left())
 
 
+class EventSource(Protocol):
+    @property
+    def closed(self) -> bool: ...
+    def next(self, timeout: float | None = None) -> Event | None: ...
+
+
+def iterate_events(watch: EventSource) -> Iterator[Event]:
+    """Yields the events of a watch until it is closed."""
+    while not watch.closed:
+        try:
+            event = watch.next()
+        except ValueError:
+            if watch.closed:
+                return
+            raise
+        if event is not None:
+            yield event
+
+
 class Watch(_Stream):
     """Iterates over events until it is closed; ends by itself only by raising why."""
 
@@ -98,15 +117,7 @@ class Watch(_Stream):
         return self._next(take_now, timeout)
 
     def __iter__(self) -> Iterator[Event]:
-        while not self.closed:
-            try:
-                event = self.next()
-            except ValueError:
-                if self.closed:
-                    return
-                raise
-            if event is not None:
-                yield event
+        return iterate_events(self)
 
 
 class LogStream(_Stream):

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/ipv4.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 
 namespace skiff::network {
 namespace {
@@ -61,6 +62,7 @@ absl::Status NetworkNamespace::Unpin(const std::string& path) {
 }
 
 absl::Status NetworkNamespace::Run(absl::FunctionRef<absl::Status()> work) const {
+  if (Rootless() && !InUserNamespace()) return RunInOwnedNetwork(fd(), work);
   SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace own, Current());
   if (setns(fd(), CLONE_NEWNET) != 0) return ErrnoStatus(errno, "enter a network namespace");
   absl::Status result = work();

@@ -21,7 +21,9 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/user_namespace.h"
 #include "runtime/file_tree.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::runtime {
 namespace {
@@ -51,7 +53,7 @@ bool IsImageXattr(absl::string_view name) {
 }
 
 absl::Status MarkOpaque(int dir) {
-  if (fsetxattr(dir, "trusted.overlay.opaque", "y", 1, 0) == 0) return absl::OkStatus();
+  if (fsetxattr(dir, OverlayXattr("opaque").c_str(), "y", 1, 0) == 0) return absl::OkStatus();
   return ErrnoStatus(errno, "mark the directory opaque");
 }
 
@@ -233,6 +235,9 @@ class Unpacker {
 
   absl::Status SpecialFile(archive_entry* entry, const std::string& leaf) {
     const mode_t type = archive_entry_filetype(entry);
+    // Only root can create a device file, and no container could open it.
+    const bool device = (type == AE_IFCHR || type == AE_IFBLK) && archive_entry_rdev(entry) != 0;
+    if (device && Rootless()) return RegularFile(nullptr, entry, leaf);
     const char* const target = archive_entry_symlink(entry);
     const int parent = parent_.get();
     const auto create = [&] {
@@ -240,8 +245,8 @@ class Unpacker {
                               : mknodat(parent, leaf.c_str(), type, archive_entry_rdev(entry));
     };
     SKIFF_RETURN_IF_ERROR(Replacing(leaf, "make the link or special file", create).status());
-    if (fchownat(parent, leaf.c_str(), archive_entry_uid(entry), archive_entry_gid(entry),
-                 AT_SYMLINK_NOFOLLOW) != 0 ||
+    if (fchownat(parent, leaf.c_str(), MappedId(archive_entry_uid(entry)),
+                 MappedId(archive_entry_gid(entry)), AT_SYMLINK_NOFOLLOW) != 0 ||
         (type != AE_IFLNK &&
          fchmodat(parent, leaf.c_str(), archive_entry_perm(entry) & 07777, 0) != 0)) {
       return ErrnoStatus(errno, "set owner and mode");
@@ -272,7 +277,7 @@ class Unpacker {
 
   static absl::Status SetAttributes(int fd, archive_entry* entry) {
     // Owner first: chown(2) clears the set-user-ID bit.
-    if (fchown(fd, archive_entry_uid(entry), archive_entry_gid(entry)) != 0 ||
+    if (fchown(fd, MappedId(archive_entry_uid(entry)), MappedId(archive_entry_gid(entry))) != 0 ||
         fchmod(fd, archive_entry_perm(entry) & 07777) != 0) {
       return ErrnoStatus(errno, "set owner and mode");
     }
@@ -308,7 +313,7 @@ class Unpacker {
     }
     // Overlayfs lists the whiteouts of a directory that exists in one layer only, unless the
     // directory has an origin.
-    fsetxattr(fd.get(), "trusted.overlay.origin", "", 0, 0);
+    fsetxattr(fd.get(), OverlayXattr("origin").c_str(), "", 0, 0);
     return absl::OkStatus();
   }
 
@@ -341,8 +346,10 @@ absl::StatusOr<UnpackedLayer> UnpackLayer(const ByteSource& tar, const std::stri
   const auto add = [&](archive* reader, archive_entry* entry) {
     return unpacker.Add(reader, entry);
   };
-  SKIFF_ASSIGN_OR_RETURN(layer.diff_id, ReadTar(tar, progress, add));
-  SKIFF_RETURN_IF_ERROR(unpacker.Finish());
+  SKIFF_RETURN_IF_ERROR(AsFileOwner([&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(layer.diff_id, ReadTar(tar, progress, add));
+    return unpacker.Finish();
+  }));
   return layer;
 }
 

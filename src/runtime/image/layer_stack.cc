@@ -16,7 +16,9 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/user_namespace.h"
 #include "runtime/image/digest.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::runtime {
 namespace {
@@ -34,7 +36,7 @@ struct StackedEntry {
 
 bool IsOpaqueDirectory(const std::string& path) {
   char value = 0;
-  return lgetxattr(path.c_str(), "trusted.overlay.opaque", &value, 1) == 1 && value == 'y';
+  return lgetxattr(path.c_str(), OverlayXattr("opaque").c_str(), &value, 1) == 1 && value == 'y';
 }
 
 StackedEntry StackedRoot(const std::vector<std::string>& layer_dirs) {
@@ -150,6 +152,12 @@ std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::st
 
 absl::StatusOr<bool> BuildParentsLayer(const std::vector<std::string>& layer_dirs,
                                        const std::string& dir) {
+  if (Rootless() && !InUserNamespace() && OpenUserNamespace().ok()) {
+    absl::StatusOr<bool> built;
+    SKIFF_RETURN_IF_ERROR(
+        AsFileOwner([&] { return (built = BuildParentsLayer(layer_dirs, dir)).status(); }));
+    return built;
+  }
   std::set<std::string> names;
   std::set<std::string> implicit;
   for (const std::string& layer : layer_dirs) {

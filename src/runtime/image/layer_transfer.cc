@@ -22,6 +22,7 @@
 #include "base/status.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/layer.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::runtime {
 namespace {
@@ -42,7 +43,7 @@ bool CopyXattrsToEntry(const std::string& path, archive_entry* entry) {
   std::string value(XATTR_SIZE_MAX, '\0');
   const std::vector<std::string> list = absl::StrSplit(names, '\0', absl::SkipEmpty());
   for (const std::string& name : list) {
-    opaque = opaque || name == "trusted.overlay.opaque";
+    opaque = opaque || name == OverlayXattr("opaque");
     const ssize_t size = lgetxattr(path.c_str(), name.c_str(), value.data(), value.size());
     if (size < 0 || absl::StartsWith(name, "trusted.")) continue;
     archive_entry_xattr_add_entry(entry, name.c_str(), value.data(), static_cast<size_t>(size));

@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/user_namespace.h"
 
 namespace skiff::runtime {
 namespace {
@@ -106,12 +107,34 @@ absl::StatusOr<Cgroups> Cgroups::Detect() {
       }
     }
   }
+  if (Rootless()) return Delegated(out.v2_);
   if (out.v2_.empty()) {
     return absl::FailedPreconditionError(
         "no cgroup2 hierarchy is mounted: mount -t cgroup2 none /sys/fs/cgroup");
   }
   out.separate_cpuset_ = !cpuset_mount.empty() && !out.v1_options_.contains(cpuset_mount);
   out.v2_controllers_ = Words(out.v2_ + "/cgroup.controllers");
+  return out;
+}
+
+// A process can be moved between two groups by whoever may write to cgroup.procs of their common
+// ancestor (cgroups(7), "Delegation containment rules").
+Cgroups Cgroups::Delegated(const std::string& mount) {
+  Cgroups out;
+  const std::string groups = "\n" + ReadFile("/proc/self/cgroup");
+  const size_t line = groups.find("\n0::");
+  if (mount.empty() || line == std::string::npos) return out;
+  const std::string own = groups.substr(line + 4, groups.find('\n', line + 1) - line - 4);
+  std::string path = mount;
+  for (const absl::string_view part : absl::StrSplit(own, '/')) {
+    if (!part.empty()) absl::StrAppend(&path, "/", part);
+    if (access(path.c_str(), W_OK) != 0 || access((path + "/cgroup.procs").c_str(), W_OK) != 0) {
+      continue;
+    }
+    out.v2_ = path;
+    out.v2_controllers_ = Words(path + "/cgroup.controllers");
+    break;
+  }
   return out;
 }
 
@@ -184,9 +207,12 @@ std::string Cgroups::V1(const std::string& controller, const std::string& group)
   return it == v1_.end() ? "" : absl::StrCat(it->second, "/", group);
 }
 
-std::string Cgroups::V2(const std::string& group) const { return absl::StrCat(v2_, "/", group); }
+std::string Cgroups::V2(const std::string& group) const {
+  return usable() ? absl::StrCat(v2_, "/", group) : "";
+}
 
 std::vector<std::string> Cgroups::Paths(const std::string& group) const {
+  if (!usable()) return {};
   std::vector<std::string> out = {V2(group)};
   for (const auto& [controller, mount] : v1_) {
     const std::string path = absl::StrCat(mount, "/", group);
@@ -218,6 +244,7 @@ absl::Status Cgroups::EnableControllers(const std::string& group) const {
 }
 
 absl::Status Cgroups::Make(const std::string& group, const Resources& limits, bool whole) const {
+  if (!usable()) return absl::OkStatus();
   // Another Skiff on this machine that ends removes the groups that all share, if they are empty:
   // perhaps between two steps of this.
   constexpr int kTries = 100;
@@ -237,7 +264,9 @@ absl::Status Cgroups::TryToMake(const std::string& group, const Resources& limit
   return LimitV2(group, limits, whole);
 }
 
-absl::Status Cgroups::MakeBare(const std::string& group) const { return MakeDirs(V2(group)); }
+absl::Status Cgroups::MakeBare(const std::string& group) const {
+  return usable() ? MakeDirs(V2(group)) : absl::OkStatus();
+}
 
 absl::Status Cgroups::LimitV1(const std::string& group, const Resources& limits) const {
   if (const std::string cpu = V1("cpu", group); !cpu.empty()) {
@@ -302,6 +331,7 @@ std::vector<std::string> Cgroups::V1Tasks(const std::string& group) const {
 }
 
 absl::Status Cgroups::Kill(const std::string& group) const {
+  if (!usable()) return absl::OkStatus();
   const absl::Status status = WriteControl(V2(group) + "/cgroup.kill", "1");
   return absl::IsNotFound(status) ? absl::OkStatus() : status;
 }
@@ -360,6 +390,8 @@ int64_t Cgroups::OomKills(const std::string& group) const {
 }
 
 absl::StatusOr<Usage> Cgroups::ReadUsage(const std::string& group) const {
+  if (!usable())
+    return absl::UnimplementedError("usage is not measured without a delegated cgroup");
   if (access(V2(group).c_str(), F_OK) != 0) return ErrnoStatus(errno, V2(group));
   Usage usage;
   usage.cpu_nanoseconds = Field(ReadFile(V2(group) + "/cpu.stat"), "usage_usec") * 1000;

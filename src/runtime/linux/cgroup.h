@@ -24,7 +24,10 @@ int64_t CpuWeight(int64_t shares);
 class Cgroups {
  public:
   // Finds the hierarchies in /proc/self/mountinfo. kFailedPrecondition: no v2 hierarchy.
+  // For an ordinary user the root is the topmost v2 group around this process that is delegated to
+  // the user. If there is none, the result is not usable(), and its calls do nothing.
   static absl::StatusOr<Cgroups> Detect();
+  bool usable() const { return !v2_.empty(); }
 
   // Asks the v2 hierarchy's root for the controllers that limits need. What it will not give is
   // done without from here on; returns a sentence for each such loss. A group that has processes of
@@ -76,6 +79,7 @@ class Cgroups {
   bool RootIsInhabited() const;
 
  private:
+  static Cgroups Delegated(const std::string& mount);
   bool HasV2(const std::string& controller) const;
   std::string V1(const std::string& controller, const std::string& group) const;
   absl::Status TryToMake(const std::string& group, const Resources& limits, bool whole) const;

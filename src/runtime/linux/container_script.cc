@@ -13,9 +13,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/overlay.h"
+#include "runtime/rootless/launch.h"
 #include "runtime/sysctls.h"
 
 namespace skiff::runtime {
@@ -173,7 +175,7 @@ std::vector<std::pair<std::string, std::string>> Environment(const PodSpec& pod,
 }  // namespace
 
 void JoinGroups(const ContainerPlace& place, Script* script) {
-  script->Step({"join", place.group});
+  if (!place.group.empty()) script->Step({"join", place.group});
   for (const std::string& file : place.v1_tasks) script->Step({"write", file, "0"});
 }
 
@@ -185,23 +187,29 @@ void ChooseNamespaces(const PodSpec& pod, const ContainerSpec& container, Launch
   launch->namespaces = CLONE_NEWNS | (launch->pids == Pids::kOwn ? CLONE_NEWPID : 0);
 }
 
-// In this order: the filter while it may still be installed without no_new_privs, then the bounding
-// set, the user, and what capabilities are left.
-absl::Status AddRights(const ContainerSpec& container, const User& user, uint64_t mask,
-                       SeccompFilters* filters, Script* script) {
+absl::Status AddSeccompFilter(const ContainerSpec& container, uint64_t mask,
+                              SeccompFilters* filters, Script* script) {
   if (!container.seccomp_profile.empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "seccompProfile.localhostProfile \"", container.seccomp_profile,
         "\": profiles from files of the node are not supported: use type RuntimeDefault, or "
         "Unconfined"));
   }
-  if (!container.allow_privilege_escalation) script->Step({"nonewprivs"});
   if (!container.seccomp_unconfined && !container.privileged) {
     SKIFF_ASSIGN_OR_RETURN(const auto filter, filters->For(mask));
     script->Step({"seccomp", *filter});
   }
+  return absl::OkStatus();
+}
+
+// In this order: the filter while it may still be installed without no_new_privs, then the bounding
+// set, the user, and what capabilities are left.
+absl::Status AddRights(const ContainerSpec& container, const std::optional<User>& user,
+                       uint64_t mask, SeccompFilters* filters, Script* script) {
+  if (!container.allow_privilege_escalation) script->Step({"nonewprivs"});
+  SKIFF_RETURN_IF_ERROR(AddSeccompFilter(container, mask, filters, script));
   script->Step({"bounding", absl::StrCat(mask)});
-  AddUser(user, script);
+  if (user) AddUser(*user, script);
   // execve clears these for a user other than root. Until then they must stay permitted: under
   // no_new_privs, file capabilities grant only what the caller had (capabilities(7)).
   script->Step({"caps", absl::StrCat(mask)});
@@ -240,11 +248,17 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   SKIFF_ASSIGN_OR_RETURN(const std::vector<PlannedMount> mounts,
                          PlanMounts(pod, container, image, place.dir, place.shim_version >= 2));
   OpenMountSources(mounts, &script);
+  if (Rootless()) OpenRootlessKernelMounts(container, launch.pids, mounts.size(), &script);
   SKIFF_RETURN_IF_ERROR(MakeUpperDirectory(place.dir));
   SKIFF_RETURN_IF_ERROR(AddOverlay(image, place.dir, &script));
   script.Step({"pivot", place.dir});
   FillImageVolumes(mounts, &script);
-  AddKernelFilesystems(container, place, mounts, &script);
+  if (Rootless()) {
+    AttachRootlessKernelMounts(pod, container, place, mounts.size(),
+                               !HasMountAt(mounts, "/dev/shm"), &script);
+  } else {
+    AddKernelFilesystems(container, place, mounts, &script);
+  }
   // Volumes come last: what they hold, and where they are put, may lead any path astray.
   for (const auto& [name, value] : pod.sysctls) {
     script.Step({"write", SysctlFile(name), value});
@@ -264,7 +278,9 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
     SKIFF_ASSIGN_OR_RETURN(mask,
                            CapabilityMask(container.add_capabilities, container.drop_capabilities));
   }
-  SKIFF_RETURN_IF_ERROR(AddRights(container, user, mask, place.filters, &launch.program));
+  SKIFF_RETURN_IF_ERROR(Rootless()
+                            ? AddRootlessRights(container, user, mask, place, &launch.program)
+                            : AddRights(container, user, mask, place.filters, &launch.program));
   AddEnvironment(Environment(pod, container, image, user), &launch.program);
   script.Append(launch.program.bytes());
   AddArguments(Argv(container, image), &script);

@@ -1,6 +1,8 @@
 // What a container's process does on its way from the head to the container's program.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +30,10 @@ struct ContainerPlace {
   bool host_network = false;
   SeccompFilters* filters = nullptr;
   int shim_version = kShimVersion;
+  // Only without root: how many IDs the pod's user namespace maps (0 if it has none), and the
+  // default environment of `process` containers.
+  int64_t mapped_ids = 0;
+  std::map<std::string, std::string> process_env;
 };
 
 // Whose process numbers a container sees.
@@ -61,9 +67,14 @@ void JoinGroups(const ContainerPlace& place, Script* script);
 void ChooseNamespaces(const PodSpec& pod, const ContainerSpec& container, Launch* launch);
 
 // The steps that take rights away, for a user with the capabilities of `mask`. After execve only
-// root and programs with file capabilities have them.
-absl::Status AddRights(const ContainerSpec& container, const User& user, uint64_t mask,
-                       SeccompFilters* filters, Script* script);
+// root and programs with file capabilities have them. Without `user` the IDs stay.
+absl::Status AddRights(const ContainerSpec& container, const std::optional<User>& user,
+                       uint64_t mask, SeccompFilters* filters, Script* script);
+absl::Status AddSeccompFilter(const ContainerSpec& container, uint64_t mask,
+                              SeccompFilters* filters, Script* script);
+
+// The mounts of a `process` container, onto paths that the host has.
+absl::Status AddHostMounts(const ContainerSpec& container, Script* script);
 
 void AddEnvironment(const std::vector<std::pair<std::string, std::string>>& env, Script* script);
 

@@ -74,7 +74,7 @@ absl::StatusOr<UniqueFd> LoadHead() {
 }
 
 absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::string>& words,
-                            const UniqueFd& out) {
+                            const UniqueFd& out, int in) {
   std::vector<char*> argv;
   for (const std::string& word : words) argv.push_back(const_cast<char*>(word.c_str()));
   argv.push_back(nullptr);
@@ -93,7 +93,11 @@ absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::stri
   if (!high_program.valid() || !high_out.valid()) {
     return ErrnoStatus(errno, "start the pod's head");
   }
-  posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
+  if (in >= 0) {
+    posix_spawn_file_actions_adddup2(&actions, in, 0);
+  } else {
+    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
+  }
   posix_spawn_file_actions_adddup2(&actions, high_out.get(), 1);
   posix_spawn_file_actions_adddup2(&actions, high_out.get(), 2);
   posix_spawn_file_actions_adddup2(&actions, high_program.get(), 3);

@@ -18,9 +18,9 @@ namespace skiff::runtime {
 absl::StatusOr<UniqueFd> LoadHead();
 
 // Starts the program with these words, its output going to `out`, and waits for this first process,
-// which leaves another behind. Returns its exit code.
+// which leaves another behind. Returns its exit code. `in` is its standard input; -1 is /dev/null.
 absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::string>& words,
-                            const UniqueFd& out);
+                            const UniqueFd& out, int in = -1);
 
 // Tells the head of the pod directory `dir` to do something, in the words of head/head.c; `given`
 // are descriptors that it needs for it; what comes back goes to `returned`, if there is any.

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "runtime/image/layer_stack.h"
 
 namespace skiff::runtime {
@@ -38,9 +39,10 @@ absl::Status AddOverlay(const Image& image, const std::string& dir, Script* scri
   // container wrote need not outlive the machine: volatile, for without it each container's end
   // writes out the whole file system below (overlayfs.rst, "Volatile mount").
   script->Step({"cd", dir});
-  script->Step({"mount", "overlay", dir, "overlay", "0",
-                absl::StrCat("lowerdir=", absl::StrJoin(lowers, ":"),
-                             ",upperdir=upper,workdir=work,volatile")});
+  script->Step(
+      {"mount", "overlay", dir, "overlay", "0",
+       absl::StrCat("lowerdir=", absl::StrJoin(lowers, ":"),
+                    ",upperdir=upper,workdir=work,volatile", Rootless() ? ",userxattr" : "")});
   return absl::OkStatus();
 }
 

@@ -18,8 +18,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_runtime.h"
+#include "runtime/rootless/launch.h"
 
 namespace skiff::runtime {
 namespace {
@@ -66,11 +68,19 @@ struct PodSockets {
 
 // Sockets of the network namespace that is open.
 absl::StatusOr<PodSockets> SocketsIn(const UniqueFd& network) {
+  constexpr int kType = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
+  if (Rootless()) {
+    PodSockets made;
+    SKIFF_RETURN_IF_ERROR(RunInOwnedNetwork(network.get(), [&] {
+      made = {UniqueFd(socket(AF_INET, kType, 0)), UniqueFd(socket(AF_INET6, kType, 0))};
+      return absl::OkStatus();
+    }));
+    return made;
+  }
   const UniqueFd own(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
   if (!own.valid() || setns(network.get(), CLONE_NEWNET) != 0) {
     return ErrnoStatus(errno, "enter the pod's network");
   }
-  constexpr int kType = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
   PodSockets out{UniqueFd(socket(AF_INET, kType, 0)), UniqueFd(socket(AF_INET6, kType, 0))};
   // A thread in the wrong namespace would do harm: there is no going on without this.
   SKIFF_CHECK(setns(own.get(), CLONE_NEWNET) == 0);
@@ -196,7 +206,9 @@ absl::StatusOr<UniqueFd> SandboxRuntime::FindInside(const std::string& pod_uid,
       open(absl::StrCat("/proc/", container.pid).c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   const std::string groups = ReadRecord(absl::StrCat("/proc/self/fd/", process.get(), "/cgroup"));
   const std::string group = Group(pod_uid, absl::StrCat(container.name, ".", container.attempt));
-  if (!process.valid() || !absl::StrContains(groups, group)) return NotRunning(container.name);
+  const bool ours = cgroups_.usable() ? absl::StrContains(groups, group)
+                                      : IsChildOfShim(process.get(), Dir(pod_uid));
+  if (!process.valid() || !ours) return NotRunning(container.name);
   return process;
 }
 
@@ -213,7 +225,7 @@ absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_u
   }
   Script script;
   script.Step({"trywrite", "/proc/self/oom_score_adj", oom_score_adj});
-  script.Step({"group", cgroups_.V2(Group(pod_uid, leaf))});
+  if (cgroups_.usable()) script.Step({"group", cgroups_.V2(Group(pod_uid, leaf))});
   for (const std::string& file : cgroups_.V1Tasks(Group(pod_uid, leaf))) {
     script.Step({"write", file, "0"});
   }

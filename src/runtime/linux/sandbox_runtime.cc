@@ -20,12 +20,14 @@
 #include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/user_namespace.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/linux/head_process.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
+#include "runtime/rootless/launch.h"
 #include "runtime/signals.h"
 #include "runtime/sysctls.h"
 
@@ -97,6 +99,12 @@ std::string PidsWord(Pids pids, const std::string& target) {
   return pids == Pids::kPods ? "pod" : "";
 }
 
+// How the shim kills what a container's first process leaves behind; "-" is by its process group.
+std::string KillFileOf(const Launch& launch, const ContainerPlace& place) {
+  if (launch.pids == Pids::kOwn) return "";
+  return place.group.empty() ? "-" : place.group + "/cgroup.kill";
+}
+
 // The end of a container's log, whose lines begin with a time, a stream and a tag: as much as
 // kubelets take for a message.
 std::string LastSaid(const std::string& log) {
@@ -142,9 +150,7 @@ SandboxRuntime::SandboxRuntime(SandboxOptions options, Cgroups cgroups)
     : options_(std::move(options)), cgroups_(std::move(cgroups)) {}
 
 absl::StatusOr<std::unique_ptr<SandboxRuntime>> SandboxRuntime::Open(SandboxOptions options) {
-  if (geteuid() != 0) {
-    return absl::PermissionDeniedError("running pods needs root: namespaces, mounts and cgroups");
-  }
+  if (Rootless()) options.process_env.merge(InheritedEnvironment());
   SKIFF_ASSIGN_OR_RETURN(Cgroups cgroups, Cgroups::Detect());
   std::unique_ptr<SandboxRuntime> runtime(
       new SandboxRuntime(std::move(options), std::move(cgroups)));
@@ -166,7 +172,7 @@ absl::Status SandboxRuntime::Init() {
     // A head that was killed takes its containers along, except what shares the host's pids.
     if (!pod.alive) SKIFF_RETURN_IF_ERROR(cgroups_.Kill(Group(pod.uid)));
   }
-  if (options_.images == nullptr) return absl::OkStatus();
+  if (options_.images == nullptr || Rootless()) return absl::OkStatus();
   auto devices = DeviceFilter::Load();
   if (devices.ok()) {
     devices_ = *std::move(devices);
@@ -259,19 +265,32 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
 absl::Status SandboxRuntime::Spawn(const PodSpec& pod, const std::string& dir) {
   unsigned long flags = 0;
   if (name() == "linux") {
-    if (!pod.host_network) flags |= CLONE_NEWNET;
+    if (!pod.host_network && options_.pod_network) flags |= CLONE_NEWNET;
     if (!pod.host_network) flags |= CLONE_NEWUTS;
     if (!pod.host_ipc) flags |= CLONE_NEWIPC;
   }
+  const UserNamespace* const user = options_.user_namespace.get();
+  if (Rootless() && name() == "linux") {
+    if (user == nullptr) {
+      return absl::PermissionDeniedError(absl::StrCat(
+          "containers need root or user namespaces; to allow those: ", UserNamespaceRemedy()));
+    }
+    flags |= CLONE_NEWNS;  // The shim could not return to the host's from that of /dev/shm.
+  }
+  std::vector<std::string> words = {"skiff-head",
+                                    "pod",
+                                    dir,
+                                    absl::StrCat(flags),
+                                    pod.hostname.empty() ? "localhost" : pod.hostname,
+                                    cgroups_.V2(Group(pod.uid, "head"))};
+  if (Rootless())
+    words.emplace_back(user == nullptr ? "none" : name() == "linux" ? "join" : "self");
   int pipe_fds[2];
   if (pipe2(pipe_fds, O_CLOEXEC) != 0) return ErrnoStatus(errno, "pipe");
   const UniqueFd reader(pipe_fds[0]);
   UniqueFd writer(pipe_fds[1]);
-  SKIFF_ASSIGN_OR_RETURN(const int code, RunHead(head_,
-                                                 {"skiff-head", "pod", dir, absl::StrCat(flags),
-                                                  pod.hostname.empty() ? "localhost" : pod.hostname,
-                                                  cgroups_.V2(Group(pod.uid, "head"))},
-                                                 writer));
+  SKIFF_ASSIGN_OR_RETURN(const int code,
+                         RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
   writer.Reset();
   char text[512];
   const ssize_t n = read(reader.get(), text, sizeof text);
@@ -372,6 +391,8 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   place.cgroup_views = cgroups_.Views();
   place.filters = &filters_;
   place.shim_version = ShimVersionOf(dir);
+  if (Rootless())
+    SKIFF_RETURN_IF_ERROR(DescribeRootlessPlace(dir, container, options_.process_env, &place));
   SKIFF_RETURN_IF_ERROR(MakeDirs(place.dir));
   SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(pod.log_dir, "/", container.name)));
   SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod_uid, leaf), container.resources, /*whole=*/true));
@@ -412,7 +433,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
       OrderHead(dir,
                 {"start", container.name, absl::StrCat(container.attempt), log,
                  absl::StrCat(launch.namespaces), PidsWord(launch.pids, container.target),
-                 launch.pids == Pids::kOwn ? "" : place.group + "/cgroup.kill", place.group,
+                 KillFileOf(launch, place), place.group,
                  absl::StrCat(container.tty ? "t" : "", container.stdin ? "i" : "",
                               container.stdin_once ? "o" : "")},
                 kLongestOrder));
@@ -527,6 +548,9 @@ absl::Status SandboxRuntime::KillContainer(const std::string& pod_uid,
   const auto attempts = LatestAttempts(Dir(pod_uid));
   const auto it = attempts.find(container);
   if (it == attempts.end()) return absl::OkStatus();
+  if (!cgroups_.usable()) {
+    SignalContainer(pod_uid, container, SIGKILL).IgnoreError();  // The shim kills the rest.
+  }
   return cgroups_.Kill(Group(pod_uid, absl::StrCat(container, ".", it->second)));
 }
 
@@ -536,6 +560,7 @@ absl::Status SandboxRuntime::ResizeContainer(const std::string& pod_uid,
   if (!IsRunning(pod_uid, container)) {
     return absl::NotFoundError(absl::StrCat("container ", container, " is not running"));
   }
+  if (!cgroups_.usable()) return absl::OkStatus();
   const int attempt = LatestAttempts(Dir(pod_uid)).at(container);
   const std::string group = Group(pod_uid, absl::StrCat(container, ".", attempt));
   SKIFF_ASSIGN_OR_RETURN(const Usage usage, cgroups_.ReadUsage(group));
@@ -650,6 +675,7 @@ absl::Status SandboxRuntime::EndSandbox(const std::string& pod_uid) {
   const std::string dir = Dir(pod_uid);
   Unwatch(pod_uid);
   SKIFF_RETURN_IF_ERROR(cgroups_.Kill(Group(pod_uid)));
+  if (!cgroups_.usable()) KillProcessGroups(State(pod_uid).value_or(PodState()));
   if (const int64_t head = LivingHead(dir); head != 0) {
     kill(static_cast<pid_t>(head), SIGKILL);
     AwaitExit(static_cast<pid_t>(head));

@@ -24,6 +24,7 @@
 #include "runtime/linux/descriptor_stream.h"
 #include "runtime/linux/devices.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/rootless/id_mapping.h"
 #include "runtime/runtime.h"
 
 namespace skiff::runtime {
@@ -37,11 +38,15 @@ struct SandboxOptions {
   // Outlives the runtime.
   WorkPool* pool = nullptr;
   Logger logger;
+  // The rest applies only without root. The namespace is null if the host allows none.
+  std::shared_ptr<const UserNamespace> user_namespace = nullptr;
+  bool pod_network = true;  // False: every pod is on the host's network.
+  std::map<std::string, std::string> process_env = {};  // Added to the inherited variables.
 };
 
 class SandboxRuntime final : public Runtime {
  public:
-  // kPermissionDenied: not root; kFailedPrecondition: the kernel lacks something, and what.
+  // kFailedPrecondition: the kernel lacks something, and what.
   static absl::StatusOr<std::unique_ptr<SandboxRuntime>> Open(SandboxOptions options);
   // Lets go of the pods, which go on. Waits until the files of removed ones are deleted.
   ~SandboxRuntime() override;

@@ -9,8 +9,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
 #include "runtime/linux/container_script.h"
+#include "runtime/rootless/launch.h"
 
 namespace skiff::runtime {
 namespace {
@@ -22,9 +24,11 @@ constexpr char kPath[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
 
 bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
 
+}  // namespace
+
 // Onto paths that exist: what was made would stay behind on the machine. Only /dev can be given to
 // a container as its own, with all that the machine's has, for the termination message's sake.
-absl::Status AddMounts(const ContainerSpec& container, Script* script) {
+absl::Status AddHostMounts(const ContainerSpec& container, Script* script) {
   for (size_t i = 0; i < container.mounts.size(); ++i) {
     const Mount& mount = container.mounts[i];
     const bool termination = mount.target == container.termination_message_path;
@@ -52,14 +56,13 @@ absl::Status AddMounts(const ContainerSpec& container, Script* script) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
 absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& container,
                                      const ContainerPlace& place) {
   if (container.command.empty() && container.args.empty()) {
     return absl::FailedPreconditionError(
         "no command specified: a container of runtimeClassName process has no image to name one");
   }
+  if (Rootless()) return RootlessProcessLaunch(pod, container, place);
   const int64_t uid = container.uid.value_or(kNobody);
   const int64_t gid = container.gid.value_or(container.uid ? uid : kNobody);
   if (container.run_as_non_root && uid == 0) {
@@ -78,7 +81,7 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
       {"trywrite", "/proc/self/oom_score_adj", absl::StrCat(container.resources.oom_score_adj)});
   JoinGroups(place, &script);
   script.Step({"slave"});
-  SKIFF_RETURN_IF_ERROR(AddMounts(container, &script));
+  SKIFF_RETURN_IF_ERROR(AddHostMounts(container, &script));
   // The machine's /proc would show every process of the machine.
   script.Step(
       {"mount", "proc", "/proc", "proc", absl::StrCat(MS_NOSUID | MS_NODEV | MS_NOEXEC), ""});

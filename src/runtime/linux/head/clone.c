@@ -33,6 +33,7 @@ pid_t clone_into(unsigned long flags, int group, int* born_inside) {
   *born_inside = 0;
   how.flags = flags;
   how.cgroup = 0;
+  if (flags == 0) return fork();               /* Docker's seccomp profile has no clone3. */
   return (pid_t)syscall(SYS_clone3, &how, 64); /* The size that every kernel with clone3 takes. */
 }
 

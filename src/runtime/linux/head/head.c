@@ -11,8 +11,8 @@
  * What a container's process does before it becomes the container's program is a script of steps
  * that the manager wrote (script.c); nothing here decides anything.
  *
- * It is started as `head pod DIR FLAGS HOSTNAME GROUP`. `head enter` only does what that order
- * means, for a pod whose head is older than the order. */
+ * It is started as `head pod DIR FLAGS HOSTNAME GROUP [USERNS]`. `head enter` only does what that
+ * order means, for a pod whose head is older than the order. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -87,7 +87,9 @@ static void record_exit(struct container* c, int status) {
   char text[96];
   int signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
   int code = signal != 0 ? 128 + signal : WEXITSTATUS(status);
-  if (c->kill_file[0] != '\0') {
+  if (strcmp(c->kill_file, "-") == 0) {
+    kill(-c->pid, SIGKILL); /* Without a cgroup: its process group. */
+  } else if (c->kill_file[0] != '\0') {
     int fd = open(c->kill_file, O_WRONLY | O_CLOEXEC);
     ssize_t ignored = write(fd, "1", 1);
     (void)ignored;
@@ -489,7 +491,7 @@ static int boot(const char* dir, unsigned long flags, const char* hostname, cons
   int ready[2];
   if (pipe2(ready, O_CLOEXEC) != 0) die("pipe");
   int group = open(group_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (group < 0) die(group_dir);
+  if (group < 0 && group_dir[0] != '\0') die(group_dir);
   pid_t pid = clone_into(0, group, &in_group);
   if (pid < 0) die("fork");
   if (pid > 0) {
@@ -500,7 +502,7 @@ static int boot(const char* dir, unsigned long flags, const char* hostname, cons
     _exit(0);
   }
   /* Away from what a service manager kills together with the process that started it. */
-  if (!in_group && join_group(group) != 0) die(group_dir);
+  if (group >= 0 && !in_group && join_group(group) != 0) die(group_dir);
   close(group);
   setsid();
   prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -549,6 +551,9 @@ int main(int argc, char** argv) {
   /* What the host left open is not a pod's business, nor is this program itself. */
   close_range(3, ~0U, 0);
   if (argc == 2 && strcmp(argv[1], "enter") == 0) return admit_for_another();
-  if (argc != 6 || strcmp(argv[1], "pod") != 0) return 2;
+  if (argc >= 2 && strcmp(argv[1], "userns") == 0) return create_user_namespace(argc - 2, argv + 2);
+  if (argc >= 4 && strcmp(argv[1], "guard") == 0) return guard_program(argv[2], argv + 3);
+  if ((argc != 6 && argc != 7) || strcmp(argv[1], "pod") != 0) return 2;
+  if (argc == 7) enter_user_namespace(argv[6]);
   return boot(argv[2], strtoul(argv[3], NULL, 10), argv[4], argv[5]);
 }

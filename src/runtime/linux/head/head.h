@@ -81,6 +81,22 @@ int create_shared_memory(const char* dir);
 /* Returns a detached mount of the /dev/shm that `space` keeps. Fails like the above. */
 int clone_shared_memory(int space);
 
+/* `head guard` (guard.c). Returns the exit code. */
+int guard_program(const char* log, char** argv);
+
+/* Whether the shim runs as an ordinary user (userns.c). */
+extern int rootless;
+
+/* `head userns`, with the words that follow. Returns the exit code. */
+int create_user_namespace(int count, char** words);
+
+/* Sets `rootless`. `how` is "join" for the user namespace that is standard input, "self" for a new
+ * one in which the user keeps their IDs, or "none". Exits on failure. */
+void enter_user_namespace(const char* how);
+
+/* Moves into a new user namespace that maps only the caller, to these IDs. 0, or -1 and errno. */
+int become_only_user(unsigned uid, unsigned gid);
+
 /* Makes this process's command line, which names paths of the machine, "pause". */
 void forget_words(void);
 

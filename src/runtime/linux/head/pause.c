@@ -33,10 +33,10 @@ static int let_go(const char* dir) {
   for (int cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; ++cap) {
     if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) != 0) return -1;
   }
-  if (setgroups(0, NULL) != 0 || setresgid(kNobody, kNobody, kNobody) != 0 ||
-      setresuid(kNobody, kNobody, kNobody) != 0) {
-    return -1;
-  }
+  int changed = setgroups(0, NULL) == 0 && setresgid(kNobody, kNobody, kNobody) == 0 &&
+                setresuid(kNobody, kNobody, kNobody) == 0;
+  /* A user namespace may not map that user. */
+  if (!changed && (!rootless || prctl(PR_SET_DUMPABLE, 0) != 0)) return -1;
   struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
   struct __user_cap_data_struct none[2];
   memset(none, 0, sizeof none);

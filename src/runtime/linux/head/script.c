@@ -127,6 +127,18 @@ static int do_mount(char** w) {
   return 0;
 }
 
+/* Without root, a subPath is staged as a symbolic link to "//" and its resolved path. Another
+ * container can write to the volume, so that path must still be free of links. */
+static int open_source(const char* path) {
+  char target[PATH_MAX] = "";
+  if (!rootless || readlink(path, target, sizeof target - 1) < 3 ||
+      strncmp(target, "///", 3) != 0) {
+    return open(path, O_PATH | O_CLOEXEC);
+  }
+  struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+  return (int)syscall(SYS_openat2, AT_FDCWD, target, &how, sizeof how);
+}
+
 /* tree SLOT SOURCE RECURSIVE: remembers a copy of a mount tree from before the root changed. */
 static int do_tree(char** w) {
   int slot = atoi(w[0]);
@@ -135,8 +147,11 @@ static int do_tree(char** w) {
   unsigned flags = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC;
   if (w[2][0] == '1') flags |= AT_RECURSIVE;
   if (stat(w[1], &info) != 0) return fail(w[1]);
-  trees[slot] = (int)syscall(SYS_open_tree, AT_FDCWD, w[1], flags);
+  int source = rootless ? open_source(w[1]) : AT_FDCWD;
+  if (rootless && source < 0) return fail(w[1]);
+  trees[slot] = (int)syscall(SYS_open_tree, source, rootless ? "" : w[1], flags | AT_EMPTY_PATH);
   if (trees[slot] < 0) return fail(w[1]);
+  if (rootless) close(source);
   is_directory[slot] = S_ISDIR(info.st_mode);
   return 0;
 }
@@ -312,7 +327,7 @@ static int copy_device(int from, const char* name) {
     target[n] = '\0';
     return symlink(target, path) != 0 ? fail(path) : 0;
   }
-  if (S_ISCHR(info.st_mode) || S_ISBLK(info.st_mode)) {
+  if (!rootless && (S_ISCHR(info.st_mode) || S_ISBLK(info.st_mode))) {
     if (mknod(path, info.st_mode, info.st_rdev) != 0) return fail(path);
     if (chown(path, info.st_uid, info.st_gid) != 0) return fail(path);
     return chmod(path, info.st_mode & 07777) != 0 ? fail(path) : 0;
@@ -432,6 +447,14 @@ static int do_setns(char** w) {
   int fd = open(w[0], O_RDONLY | O_CLOEXEC);
   if (fd < 0) return fail(w[0]);
   int result = setns(fd, 0);
+  if (result != 0 && errno == EPERM) {
+    /* A user namespace may not enter a namespace of the host, not even the one that it is in. */
+    char own[64];
+    struct stat here, wanted;
+    snprintf(own, sizeof own, "/proc/self/ns%s", strrchr(w[0], '/'));
+    if (stat(own, &here) == 0 && fstat(fd, &wanted) == 0 && here.st_ino == wanted.st_ino)
+      result = 0;
+  }
   close(fd);
   return result != 0 ? fail(w[0]) : 0;
 }
@@ -581,6 +604,10 @@ static int execute_file_system_step(const char* op, char** w, int n) {
   if (strcmp(op, "node") == 0 && n == 5) return do_node(w);
   if (strcmp(op, "console") == 0 && n == 0) return do_console();
   if (strcmp(op, "own-dev") == 0 && n == 0) return do_own_dev();
+  if (strcmp(op, "try-proc") == 0 && n == 0) {
+    /* Refused where parts of the host's /proc are hidden, as inside another container. */
+    return mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, ""), 0;
+  }
   if (strcmp(op, "mask") == 0 && n == 1) return do_mask(w);
   if (strcmp(op, "readonly") == 0 && n == 1) return do_readonly(w);
   if (strcmp(op, "remount-ro") == 0 && n == 1) return do_remount_ro(w);
@@ -610,6 +637,9 @@ static int execute(struct step* s) {
   if (strcmp(op, "bounding") == 0 && n == 1) return do_bounding(w);
   if (strcmp(op, "caps") == 0 && n == 1) return do_capabilities(w);
   if (strcmp(op, "user") == 0 && n >= 2) return do_user(w, n);
+  if (strcmp(op, "only-user") == 0 && n == 2) {
+    return become_only_user(atoi(w[0]), atoi(w[1])) != 0 ? fail("user namespace") : 0;
+  }
   if (strcmp(op, "nonewprivs") == 0 && n == 0) {
     return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ? fail("no_new_privs") : 0;
   }

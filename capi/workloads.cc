@@ -1,0 +1,196 @@
+#include "api/json_value.h"
+#include "base/status.h"
+#include "capi/internal.h"
+#include "skiff/jobs.h"
+
+using skiff::api::JsonValue;
+using skiff::capi::Check;
+using skiff::capi::CopyOut;
+using skiff::capi::Guard;
+using skiff::capi::Limit;
+using skiff::capi::OptionalText;
+using skiff::capi::OrDefault;
+using skiff::capi::OrEmpty;
+using skiff::capi::Pointer;
+using skiff::capi::Text;
+using skiff::capi::Whole;
+
+namespace {
+
+// An output that is handed over only once every other one has been allocated.
+using PendingOutput = std::unique_ptr<char, decltype(&std::free)>;
+
+absl::StatusOr<std::vector<std::string>> CommandWords(const char* const* command) {
+  std::vector<std::string> words;
+  for (; command != nullptr && *command != nullptr; ++command) {
+    SKIFF_RETURN_IF_ERROR(Check({Text("command", *command)}));
+    words.emplace_back(*command);
+  }
+  return words;
+}
+
+bool ReadRunOption(const std::string& key, const JsonValue& value, skiff::RunOptions* out) {
+  const bool number = value.type() == JsonValue::Type::kNumber;
+  if (key == "env" || key == "annotations") {
+    for (const auto& [name, text] : value.entries()) {
+      if (!text.is_string()) return false;
+      (key == "env" ? out->env : out->annotations)[name] = text.text();
+    }
+    return value.is_object();
+  }
+  if (key == "timeoutMs") return number && absl::ParseDuration(value.text() + "ms", &out->timeout);
+  if (key != "cpu" && key != "memory" && key != "name") return false;
+  (key == "cpu" ? out->cpu : key == "memory" ? out->memory : out->name) = value.text();
+  return number || value.is_string();
+}
+
+absl::Status ReadRunOptions(const std::string& json, skiff::RunOptions* out) {
+  if (json.empty()) return absl::OkStatus();
+  const auto options = JsonValue::Parse(json);
+  if (!options.ok()) return skiff::Annotate(options.status(), "the argument `options`");
+  if (!options->is_object()) {
+    return absl::InvalidArgumentError("the argument `options` must be a JSON object");
+  }
+  for (const auto& [key, value] : options->entries()) {
+    if (ReadRunOption(key, value, out)) continue;
+    return absl::InvalidArgumentError(
+        "the argument `options`: \"" + key +
+        "\" has the wrong type, or is not one of env, cpu, memory, timeoutMs, name, annotations");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<skiff::Job> JobHandle(skiff_cluster* cluster, const char* name_space,
+                                     const char* name) {
+  SKIFF_RETURN_IF_ERROR(
+      Check({Whole(cluster), OptionalText("name_space", name_space), Text("name", name)}));
+  return skiff::Job(cluster->cluster.get(), name, OrDefault(name_space));
+}
+
+}  // namespace
+
+namespace skiff::capi {
+
+absl::StatusOr<ExecQuery> ReadExecQuery(const skiff_cluster* cluster, const char* name_space,
+                                        const char* pod, const char* container,
+                                        const char* const* command) {
+  SKIFF_RETURN_IF_ERROR(
+      Check({Whole(cluster), OptionalText("name_space", name_space), Text("pod", pod),
+             OptionalText("container", container), Pointer("command", command)}));
+  SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> words, CommandWords(command));
+  return ExecQuery{OrDefault(name_space), pod, OrEmpty(container), std::move(words)};
+}
+
+}  // namespace skiff::capi
+
+extern "C" {
+
+skiff_code skiff_patch(skiff_cluster* cluster, const char* kind, const char* name_space,
+                       const char* name, const char* type, const char* patch, char** patched,
+                       skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(
+        Check({Whole(cluster), Text("kind", kind), OptionalText("name_space", name_space),
+               Text("name", name), OptionalText("type", type), Text("patch", patch)}));
+    const std::string given = type == nullptr ? "merge" : type;
+    if (given != "merge" && given != "strategic" && given != "json") {
+      return absl::InvalidArgumentError("the argument `type` is not one of merge, strategic, json");
+    }
+    const skiff::PatchType how = given == "merge"  ? skiff::PatchType::kMerge
+                                 : given == "json" ? skiff::PatchType::kJson
+                                                   : skiff::PatchType::kStrategic;
+    SKIFF_ASSIGN_OR_RETURN(
+        const std::string stored,
+        cluster->cluster->Patch({kind, OrDefault(name_space), name}, patch, how));
+    if (patched != nullptr) *patched = CopyOut(stored);
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_scale(skiff_cluster* cluster, const char* kind, const char* name_space,
+                       const char* name, int32_t replicas, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), Text("kind", kind),
+                                 OptionalText("name_space", name_space), Text("name", name)}));
+    return cluster->cluster->Scale({kind, OrDefault(name_space), name}, replicas);
+  });
+}
+
+skiff_code skiff_exec(skiff_cluster* cluster, const char* name_space, const char* pod,
+                      const char* container, const char* const* command, int64_t timeout_ms,
+                      skiff_exec_result* result, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("result", result)}));
+    SKIFF_ASSIGN_OR_RETURN(
+        const skiff::ExecQuery query,
+        skiff::capi::ReadExecQuery(cluster, name_space, pod, container, command));
+    SKIFF_ASSIGN_OR_RETURN(const skiff::ExecResult done,
+                           cluster->cluster->Exec(query, Limit(timeout_ms)));
+    PendingOutput out(CopyOut(done.out), &std::free);
+    char* const err = CopyOut(done.err);
+    *result = {done.exit_code, out.release(), done.out.size(), err, done.err.size()};
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_job_run(skiff_cluster* cluster, const char* name_space, const char* image,
+                         const char* const* command, const char* options, char** name,
+                         skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(
+        Check({Whole(cluster), OptionalText("name_space", name_space), OptionalText("image", image),
+               OptionalText("options", options), Pointer("name", name)}));
+    skiff::RunOptions run;
+    run.name_space = OrDefault(name_space);
+    run.image = OrEmpty(image);
+    SKIFF_ASSIGN_OR_RETURN(run.command, CommandWords(command));
+    SKIFF_RETURN_IF_ERROR(ReadRunOptions(OrEmpty(options), &run));
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, cluster->cluster->Run(run));
+    *name = CopyOut(job.name());
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_job_start(skiff_cluster* cluster, const char* manifest, const char* name_space,
+                           char** created, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check(
+        {Whole(cluster), Text("manifest", manifest), OptionalText("name_space", name_space)}));
+    SKIFF_ASSIGN_OR_RETURN(const std::string stored,
+                           cluster->cluster->StartJob(manifest, OrDefault(name_space)));
+    if (created != nullptr) *created = CopyOut(stored);
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_job_result(skiff_cluster* cluster, const char* name_space, const char* name,
+                            int64_t timeout_ms, char** result, char** output, size_t* size,
+                            skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("result", result)}));
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, JobHandle(cluster, name_space, name));
+    if (output == nullptr) {
+      SKIFF_ASSIGN_OR_RETURN(const skiff::JobResult ended, job.Wait(Limit(timeout_ms)));
+      *result = CopyOut(skiff::capi::JobResultJson(ended));
+      return absl::OkStatus();
+    }
+    SKIFF_ASSIGN_OR_RETURN(const skiff::JobOutput done, job.Result(Limit(timeout_ms)));
+    PendingOutput json(CopyOut(skiff::capi::JobResultJson(done)), &std::free);
+    *output = CopyOut(done.output);
+    *result = json.release();
+    if (size != nullptr) *size = done.output.size();
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_space, const char* name,
+                            int64_t timeout_ms, char** result, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, JobHandle(cluster, name_space, name));
+    SKIFF_ASSIGN_OR_RETURN(const skiff::JobResult ended, job.Cancel(Limit(timeout_ms)));
+    if (result != nullptr) *result = CopyOut(skiff::capi::JobResultJson(ended));
+    return absl::OkStatus();
+  });
+}
+
+}  // extern "C"

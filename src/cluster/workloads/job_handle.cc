@@ -1,0 +1,50 @@
+#include "base/status.h"
+#include "cluster/job_result.h"
+#include "skiff/jobs.h"
+
+namespace skiff {
+namespace {
+
+// The pod may have been deleted, or its container may not have started.
+absl::StatusOr<std::string> LogsOrNothing(Cluster* cluster, const LogQuery& query) {
+  auto logs = cluster->Logs(query);
+  if (absl::IsNotFound(logs.status()) || absl::IsFailedPrecondition(logs.status())) return "";
+  return logs;
+}
+
+}  // namespace
+
+absl::StatusOr<JobOutput> Job::Result(absl::Duration timeout) const {
+  JobOutput done;
+  SKIFF_ASSIGN_OR_RETURN(static_cast<JobResult&>(done), Wait(timeout));
+  if (done.containers.empty()) return done;
+  LogQuery query;
+  query.name_space = ref_.name_space;
+  query.pod = done.containers.back().pod;
+  query.container = done.containers.back().container;
+  SKIFF_ASSIGN_OR_RETURN(done.output, LogsOrNothing(cluster_, query));
+  return done;
+}
+
+absl::StatusOr<JobResult> Job::Cancel(absl::Duration timeout) const {
+  auto ended = cluster_->WaitJob(ref_, absl::ZeroDuration());
+  if (!absl::IsDeadlineExceeded(ended.status())) return ended;
+  // An expired deadline makes the Job controller stop the pods and fail the Job. Unlike a deletion,
+  // that leaves a result which every process can read.
+  const std::string patch = std::string(R"({"metadata":{"annotations":{")") +
+                            cluster::kCancelledAnnotation +
+                            R"(":"true"}},"spec":{"activeDeadlineSeconds":0,"suspend":false}})";
+  SKIFF_RETURN_IF_ERROR(cluster_->Patch(ref_, patch).status());
+  return Wait(timeout);
+}
+
+absl::StatusOr<std::string> Job::Logs(const std::string& container) const {
+  SKIFF_RETURN_IF_ERROR(cluster_->Get(ref_).status());
+  LogQuery query;
+  query.name_space = ref_.name_space;
+  query.pod = ref_.kind + "/" + ref_.name;
+  query.container = container;
+  return container.empty() ? LogsOrNothing(cluster_, query) : cluster_->Logs(query);
+}
+
+}  // namespace skiff

@@ -1,0 +1,163 @@
+#include "cluster/workloads/workload_calls.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "api/custom_kind.h"
+#include "api/patch.h"
+#include "api/scale.h"
+#include "base/clock.h"
+#include "base/status.h"
+#include "cluster/await.h"
+#include "cluster/workloads/job_manifest.h"
+#include "cluster/workloads/workload_pods.h"
+#include "k8s.io/api/autoscaling/v1/generated.pb.h"
+#include "skiff/jobs.h"
+
+namespace skiff::cluster {
+namespace {
+
+constexpr absl::Duration kLongestVirtualWait = absl::Hours(30 * 24);
+
+absl::StatusOr<std::string> PatchedJson(const api::Object& live, const std::string& patch,
+                                        PatchType type) {
+  if (type == PatchType::kMerge) return api::MergePatch(*live.Json(), patch);
+  if (type == PatchType::kJson) return api::JsonPatch(*live.Json(), patch);
+  if (api::IsCustom(live.message())) {
+    return absl::InvalidArgumentError(
+        "custom resources take no strategic merge patch; use a merge patch or a JSON patch");
+  }
+  return api::StrategicMergePatch(*live.Json(), patch, live.message().GetDescriptor());
+}
+
+std::string MetadataText(const api::JsonValue& object, const char* field) {
+  const api::JsonValue* metadata = object.Find("metadata");
+  return metadata == nullptr ? "" : metadata->TextOf(field);
+}
+
+absl::StatusOr<std::string> PatchObject(Objects& objects, const ObjectRef& object,
+                                        const std::string& patch, PatchType type) {
+  SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr live, objects.Get(object));
+  while (true) {
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, PatchedJson(*live, patch, type));
+    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue before, api::JsonValue::Parse(*live->Json()));
+    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue after, api::JsonValue::Parse(text));
+    if (after.TextOf("apiVersion") != before.TextOf("apiVersion") ||
+        after.TextOf("kind") != before.TextOf("kind") ||
+        MetadataText(after, "name") != MetadataText(before, "name") ||
+        MetadataText(after, "namespace") != MetadataText(before, "namespace")) {
+      return absl::InvalidArgumentError(
+          "a patch must not change apiVersion, kind, name or namespace");
+    }
+    auto stored = objects.Update(text, object.name_space, "");
+    if (!absl::IsAborted(stored.status())) return stored;
+    // Another writer came first, unless the patch itself names an old resourceVersion.
+    const uint64_t tried = live->revision();
+    SKIFF_ASSIGN_OR_RETURN(live, objects.Get(object));
+    if (live->revision() == tried ||
+        MetadataText(after, "resourceVersion") != MetadataText(before, "resourceVersion")) {
+      return stored;
+    }
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> WorkloadCalls::Patch(const ObjectRef& object, const std::string& patch,
+                                                 PatchType type) {
+  absl::StatusOr<std::string> stored;
+  const absl::Status status = WithParts([&](const OpenParts& parts) {
+    return (stored = PatchObject(parts.objects, object, patch, type)).status();
+  });
+  if (status.ok()) return stored;
+  if (!absl::IsInvalidArgument(status)) return status;
+  return Annotate(status, absl::StrCat("cannot patch ", object.kind, "/", object.name));
+}
+
+absl::Status WorkloadCalls::Scale(const ObjectRef& object, int32_t replicas) {
+  return WithParts([&](const OpenParts& parts) -> absl::Status {
+    client::Write write;
+    SKIFF_ASSIGN_OR_RETURN(write.resource, parts.objects.Resolve(object.kind));
+    SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr live, parts.objects.Get(object));
+    absl::Status unscalable = absl::InvalidArgumentError(absl::StrCat(
+        "cannot scale ", object.kind, "/", object.name, ": it has no scale subresource"));
+    if (!api::IsCustom(live->message()) && !api::HasScale(*write.resource)) return unscalable;
+    auto scale = std::make_unique<autoscalingv1::Scale>();
+    scale->mutable_metadata()->set_name(write.name = object.name);
+    scale->mutable_metadata()->set_namespace_(write.name_space = live->meta().namespace_());
+    scale->mutable_spec()->set_replicas(replicas);
+    write.verb = client::Write::Verb::kUpdate;
+    write.subresource = "scale";
+    write.object = std::move(scale);
+    std::vector<client::Write> writes;
+    writes.push_back(std::move(write));
+    absl::Status status = Await<client::WriteResult>(parts.loop, [&](auto done) {
+                            parts.api->Commit(std::move(writes), parts.loop, std::move(done));
+                          }).status();
+    return absl::IsNotFound(status) && parts.objects.Get(object).ok() ? unscalable : status;
+  });
+}
+
+absl::StatusOr<Job> WorkloadCalls::Run(const RunOptions& options) {
+  std::string name;
+  SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
+                           ManifestOfRun(options, parts.options.runtime == RuntimeKind::kFake));
+    SKIFF_ASSIGN_OR_RETURN(const std::string stored,
+                           parts.objects.Create(manifest, options.name_space));
+    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue job, api::JsonValue::Parse(stored));
+    name = MetadataText(job, "name");
+    return absl::OkStatus();
+  }));
+  return Job(this, std::move(name), options.name_space);
+}
+
+absl::StatusOr<std::string> WorkloadCalls::StartJob(const std::string& manifest,
+                                                    const std::string& name_space) {
+  absl::StatusOr<std::string> stored;
+  SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) {
+    stored = parts.objects.Create(
+        WithJobDefaults(manifest, parts.options.runtime, parts.options.clock), name_space);
+    return stored.status();
+  }));
+  return stored;
+}
+
+absl::StatusOr<JobResult> WorkloadCalls::FinishJob(const ObjectRef& job, absl::Duration timeout) {
+  bool virtual_clock = false;
+  SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) {
+    virtual_clock = parts.options.clock == ClockKind::kVirtual;
+    return absl::OkStatus();
+  }));
+  if (!virtual_clock) return WaitJob(job, timeout);
+  const absl::Duration end = SystemClock().Monotonic() + timeout;
+  for (absl::Duration advanced;;) {
+    auto result = WaitJob(job, absl::ZeroDuration());
+    if (!absl::IsDeadlineExceeded(result.status())) return result;
+    if (advanced >= kLongestVirtualWait || SystemClock().Monotonic() >= end) {
+      return Explained(result.status(), job, timeout, /*clock_was_still=*/false);
+    }
+    // Growing steps keep long Jobs cheap, and pass the end of a Job by a sixteenth at most.
+    const absl::Duration step = std::clamp(advanced / 16, absl::Milliseconds(100), absl::Hours(1));
+    SKIFF_RETURN_IF_ERROR(Advance(step));
+    advanced += step;
+  }
+}
+
+absl::Status WorkloadCalls::Explained(absl::Status status, const ObjectRef& object,
+                                      absl::Duration timeout, bool clock_was_still) {
+  if (!absl::IsDeadlineExceeded(status) || timeout <= absl::ZeroDuration()) return status;
+  std::string message(status.message());
+  WithParts([&](const OpenParts& parts) {
+    const std::string cause =
+        ExplainPods(parts.objects, object, parts.options.runtime == RuntimeKind::kFake);
+    if (!cause.empty()) absl::StrAppend(&message, "; ", cause);
+    if (parts.options.clock == ClockKind::kVirtual && clock_was_still) {
+      absl::StrAppend(&message, "; the virtual clock stands still until it is advanced");
+    }
+    return absl::OkStatus();
+  }).IgnoreError();
+  return absl::DeadlineExceededError(message);
+}
+
+}  // namespace skiff::cluster

@@ -1,0 +1,128 @@
+"""Runs the cases of user_cases.py as an unprivileged user, on hosts that differ in what they allow.
+
+Each host is a mount namespace with its own account files and /dev/net/tun, and a network namespace
+whose only neighbour is a gateway that the test starts."""
+
+import contextlib
+import ctypes
+import os
+import pathlib
+import platform
+import shutil
+import struct
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path += [str(ROOT / "tests/services")]
+import hosts
+import real_cluster
+
+USER = 41234
+BUILD = pathlib.Path(real_cluster.SKIFF).parent
+
+
+def forbid_namespaces():
+    """Makes unshare fail and hides clone3, as Docker's seccomp profile does."""
+    unshare = {"x86_64": 272, "aarch64": 97}[platform.machine()]
+    load, equals, give, fail, allow = 0x20, 0x15, 0x06, 0x50000, 0x7FFF0000
+    steps = [(load, 0, 0, 0), (equals, 0, 1, unshare), (give, 0, 0, fail | 1),
+             (equals, 0, 1, 435), (give, 0, 0, fail | 38), (give, 0, 0, allow)]
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+    program = struct.pack("HP", len(steps), ctypes.addressof(code))
+    assert hosts.LIBC.prctl(22, ctypes.c_ulong(2), program, 0, 0) == 0
+
+
+class Hosts(unittest.TestCase):
+    def setUp(self):
+        self.place = pathlib.Path(tempfile.mkdtemp(prefix="rootless-"))
+        self.addCleanup(shutil.rmtree, self.place)
+        self.place.chmod(0o755)
+        for name in "source", "build", "home":
+            (self.place / name).mkdir()
+        os.chown(self.place / "home", USER, USER)
+        (self.place / "passwd").write_text(
+            f"root:x:0:0::/root:/bin/sh\ntester:x:{USER}:{USER}::{self.place}/home:/bin/sh\n")
+        self.host, _ = real_cluster.host_on_a_lan(self.addCleanup)
+
+    def delegate_cgroup(self):
+        mount = subprocess.check_output(["findmnt", "-nfo", "TARGET", "-t", "cgroup2"], text=True)
+        group = pathlib.Path(mount.strip()) / self.place.name
+        (group / "login").mkdir(parents=True)
+        self.addCleanup(group.rmdir)
+        self.addCleanup(lambda: hosts.eventually(lambda: _removed(group / "login")))
+        subprocess.run(["chown", "-R", str(USER), group], check=True)
+        return group / "login"
+
+    def run_as_user(self, *cases, subordinate=False, tun=False, cgroup=None, prepare=None, **env):
+        (self.place / "ids").write_text("tester:300000:65536\n" if subordinate else "")
+        script = f"""
+            mount --bind {ROOT} source; mount --bind {BUILD} build
+            mount --bind passwd /etc/passwd
+            mount --bind ids /etc/subuid; mount --bind ids /etc/subgid
+            mount -t tmpfs -o mode=755 none /dev/net
+            mknod -m {666 if tun else 600} /dev/net/tun c 10 200
+            {f"echo $$ > {cgroup}/cgroup.procs" if cgroup else ""}
+            cd source/tests/rootless
+            exec "$@"
+        """
+        words = ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups",
+                 sys.executable, "-B", "user_cases.py", *cases]
+        if prepare:
+            words = [sys.executable, "-B", __file__, prepare, *words]
+        with self.host.entered():
+            done = subprocess.run(
+                ["unshare", "--mount", "sh", "-ec", script, "sh", *words], cwd=self.place,
+                capture_output=True, text=True, check=False,
+                env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(self.place / "home"),
+                     "TMPDIR": str(self.place / "home"),
+                     "PYTHONPATH": str(self.place / "source/bindings/python"),
+                     "SKIFF_LIBRARY": str(self.place / "build/libskiff.so"),
+                     "SKIFF_BINARY": str(self.place / "build/skiff"), **env})
+        left = _processes_in(self.host)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        hosts.eventually(lambda: _processes_in(self.host) if left else [], [])
+        self.assertEqual(list((self.place / "home").glob("skiff-*")), [])
+
+    def test_a_host_that_only_allows_user_namespaces(self):
+        self.run_as_user("Processes", "Containers", "SquashedOwners", "HostNetwork", "Program")
+
+    def test_a_host_without_user_namespaces(self):
+        self.run_as_user("Processes.test_the_user_and_the_virtual_environment", "NoNamespaces",
+                         prepare="--forbid-namespaces")
+
+    @unittest.skipUnless(shutil.which("newuidmap") and shutil.which("slirp4netns"),
+                         "needs uidmap and slirp4netns")
+    def test_a_host_with_subordinate_ids_a_cgroup_and_slirp4netns(self):
+        self.run_as_user("Containers", "SubordinateOwners", "DelegatedCgroup", "PodNetwork",
+                         subordinate=True, tun=True, cgroup=self.delegate_cgroup(),
+                         SKIFF_ROOTLESS_NETWORK="slirp4netns")
+
+    @unittest.skipUnless(shutil.which("pasta"), "needs passt")
+    def test_a_host_with_pasta(self):
+        self.run_as_user("PodNetwork", tun=True, SKIFF_ROOTLESS_NETWORK="pasta")
+
+
+def _removed(directory):
+    with contextlib.suppress(OSError):
+        directory.rmdir()
+    return not directory.exists()
+
+
+def _processes_in(host):
+    """The command lines of the processes in the host's network namespace."""
+    found = []
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if (process / "ns/net").stat().st_ino == os.fstat(host.fd).st_ino:
+                found.append((process / "cmdline").read_text())
+    return found
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--forbid-namespaces"]:
+        forbid_namespaces()
+        os.execvp(sys.argv[2], sys.argv[2:])
+    hosts.main()

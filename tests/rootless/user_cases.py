@@ -1,0 +1,263 @@
+"""What an ordinary user does with Skiff. rootless_test.py prepares the host and picks the cases."""
+
+import gzip
+import importlib.util
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tarfile
+import tempfile
+import unittest
+import venv
+
+import skiff
+
+TESTS = pathlib.Path(__file__).resolve().parent.parent
+sys.path.append(str(TESTS / "services"))
+from hosts import PATIENCE, eventually
+
+_spec = importlib.util.spec_from_file_location("images", TESTS / "images/support.py")
+images = importlib.util.module_from_spec(_spec)
+_spec.loader.exec_module(images)
+
+HOME = pathlib.Path.home()
+IMAGE, IMAGE_FILE = "tools:test", HOME / "image.tar"
+SERVE = "mkdir /tmp/www; hostname > /tmp/www/index.html; exec httpd -f -p 8080 -h /tmp/www"
+
+
+def setUpModule():
+    assert os.geteuid() != 0
+    applets = ["chmod", "chown", "grep", "hostname", "httpd", "mkdir", "nc", "rm", "wget"]
+    lower = images.tar(
+        *(images.symlink(f"bin/{applet}", "busybox") for applet in applets),
+        images.directory("tmp", 0o1777), images.directory("sealed", 0o500),
+        images.file("sealed/secret", b"kept\n", mode=0),
+        images.directory("data", 0o700, uid=70, gid=70), images.file("data/row", uid=70, gid=70),
+        images.file("null", type=tarfile.CHRTYPE, devmajor=1, devminor=3),
+        images.file("gone"), images.file("replaced/old"), images.file("tree/leaf"))
+    upper = images.tar(images.file(".wh.gone"), images.file("replaced/.wh..wh..opq"),
+                       images.file("replaced/new"), images.file("data/more", uid=70, gid=70))
+    image = images.Image(images.busybox(), lower, upper,
+                         compress=lambda layer: gzip.compress(layer, 0))
+    IMAGE_FILE.write_bytes(image.archive(IMAGE))
+
+
+def pod(name, script, container=(), **spec):
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {"app": name}},
+            "spec": {"terminationGracePeriodSeconds": 0, "restartPolicy": "Never", "containers": [
+                {"name": "main", "image": IMAGE, "command": ["sh", "-ec", script],
+                 **dict(container)}], **spec}}
+
+
+def program(*words):
+    return subprocess.run([os.environ["SKIFF_BINARY"], *words], capture_output=True, text=True,
+                          check=False)
+
+
+class Case(unittest.TestCase):
+    def open(self, **options):
+        self.cluster = skiff.Cluster(**options)
+        self.addCleanup(self.cluster.close)
+        if options.get("runtime") != "process":
+            self.cluster.load_image(IMAGE_FILE)
+        return self.cluster
+
+    def output(self, name, script, container=(), **spec):
+        self.cluster.create(pod(name, script, container, **spec))
+        text = b"".join(self.cluster.follow_logs(name, start_timeout=PATIENCE)).decode()
+        status = eventually(lambda: self.cluster.get("pod", name)["status"]["containerStatuses"][0]
+                            ["state"].get("terminated"))
+        self.assertEqual(status["exitCode"], 0, f"{status}\n{text}")
+        return text
+
+    def start(self, name, script, container=(), **spec):
+        self.cluster.create(pod(name, script, container, **spec))
+        self.cluster.wait("pod", name, "condition=Ready", timeout=PATIENCE)
+        return self.cluster.get("pod", name)["status"]
+
+    def inside(self, name, script):
+        done = self.cluster.exec(name, script, timeout=PATIENCE)
+        return (done.stdout + done.stderr).decode()
+
+    def warnings(self):
+        events = self.cluster.list("events", fields="reason=RootlessFeatureOff")
+        return "\n".join(event["message"] for event in events)
+
+
+class Processes(Case):
+    def test_the_user_and_the_virtual_environment(self):
+        venv.create(HOME / "venv", symlinks=True)
+        next(HOME.glob("venv/lib/*/site-packages")).joinpath("mine.py").write_text("NAME = 'mine'")
+        job = "import mine, os; print(mine.NAME, os.getuid(), os.environ.get('TOKEN'))"
+        script = ("import skiff\nwith skiff.Cluster(runtime='process') as cluster:\n"
+                  f"    print(cluster.run(None, ['python', '-c', {job!r}]).result(30).output)")
+        said = subprocess.check_output([HOME / "venv/bin/python", "-B", "-c", script], text=True,
+                                       env={**os.environ, "TOKEN": "secret"})
+        self.assertEqual(said, f"b'mine {os.getuid()} None\\n'\n")
+
+    def test_volumes_exec_and_the_termination_message(self):
+        cluster = self.open(runtime="process")
+        cluster.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"},
+                        "data": {"colour": "green"}})
+        self.start("reader", "sleep 1000", {"volumeMounts": [{"name": "v", "mountPath": "/mnt"}]},
+                   volumes=[{"name": "v", "configMap": {"name": "settings"}}])
+        self.assertEqual(self.inside("reader", "cat /mnt/colour; id -u"), f"green{os.getuid()}\n")
+        result = cluster.run(None, "mkdir -p a/b; chmod 0 a; printf bye >/dev/termination-log")
+        self.assertEqual(result.wait(PATIENCE).containers[0].message, "bye")
+
+    def test_another_user_is_refused(self):
+        cluster = self.open(runtime="process")
+        cluster.create(pod("other", "true", securityContext={"runAsUser": 7}))
+        eventually(lambda: "remove runAsUser" in json.dumps(cluster.get("pod", "other")["status"]))
+
+
+class NoNamespaces(Case):
+    def test_containers_are_refused_with_the_fix(self):
+        with self.assertRaisesRegex(skiff.ForbiddenError, "user namespaces.*runtime process"):
+            skiff.Cluster()
+        check = program("check")
+        self.assertRegex(check.stdout, "missing user namespaces.*\n +remedy: ")
+        self.assertEqual(check.returncode, 1)
+
+    def test_a_cancelled_job_leaves_no_process(self):
+        cluster = self.open(runtime="process")
+        job = cluster.run(None, "sleep 1000 & echo $!; wait")
+        child = int(next(job.follow_logs()))
+        self.assertEqual(self.inside(f"job/{job.name}", "echo in"), "in\n")
+        self.assertEqual(job.cancel(PATIENCE).reason, "Cancelled")
+        eventually(lambda: not os.path.exists(f"/proc/{child}/cwd"))
+        self.assertIn("process pods have no volumes", self.warnings())
+
+
+class Containers(Case):
+    def test_layers_and_kernel_file_systems(self):
+        self.open()
+        self.assertEqual(self.output("look", """
+            id -u; hostname; echo $$; cat /sealed/secret; ls /replaced; test ! -e /gone
+            rm -r /tree; mkdir /tree; ls /tree; echo a >/dev/null; echo b >/dev/shm/b
+            echo out >/dev/stdout; mkdir -p /left/over; chmod 0 /left
+            """).split(), ["0", "look", "1", "kept", "new", "out"])
+
+    def test_volumes(self):
+        cluster = self.open()
+        cluster.apply("""
+            {apiVersion: v1, kind: List, items: [
+             {apiVersion: v1, kind: Secret, metadata: {name: key}, stringData: {k: "hush\\n"}},
+             {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: disk}, spec: {
+               accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}]}""")
+        volumes = [{"name": "key", "secret": {"secretName": "key", "defaultMode": 0o400}},
+                   {"name": "ram", "emptyDir": {"medium": "Memory"}},
+                   {"name": "disk", "persistentVolumeClaim": {"claimName": "disk"}}]
+        mounts = {"volumeMounts": [
+            {"name": "key", "mountPath": "/etc/key", "subPath": "k"},
+            {"name": "ram", "mountPath": "/ram"},
+            {"name": "disk", "mountPath": "/disk", "subPath": "part"}]}
+        user = {"runAsUser": 1000, "runAsGroup": 1000, "fsGroup": 2000}
+        for name, expected in ("first", "1000 hush first"), ("second", "1000 hush first second"):
+            said = self.output(name, "id -u; cat /etc/key; touch /ram/x; hostname >>/disk/log; "
+                               "cat /disk/log", mounts, volumes=volumes, securityContext=user)
+            self.assertEqual(said.split(), expected.split())
+
+    def test_probes_exec_restart_and_adoption(self):
+        data = tempfile.mkdtemp()
+        cluster = self.open(data_dir=data)
+        probes = {"readinessProbe": {"httpGet": {"port": 8080}, "periodSeconds": 1},
+                  "startupProbe": {"exec": {"command": ["ls", "/tmp/www"]}, "periodSeconds": 1}}
+        before = self.start("web", SERVE, probes, restartPolicy="Always",
+                            shareProcessNamespace=True, securityContext={"runAsUser": 33})
+        self.assertEqual(self.inside("web", "id -u; touch /tmp/mark"), "33\n")
+        cluster.close(stop_pods=False)
+        cluster = self.open(data_dir=data)
+        self.assertEqual(self.inside("web", "ls /tmp/mark"), "/tmp/mark\n")
+        self.assertEqual(cluster.get("pod", "web")["status"]["podIP"], before["podIP"])
+        cluster.exec("web", "busybox killall httpd", timeout=PATIENCE)
+        cluster.wait("pod", "web", "jsonpath={.status.containerStatuses[0].restartCount}=1",
+                     timeout=PATIENCE)
+
+
+class SquashedOwners(Case):
+    def test_files_have_one_owner_and_an_event_says_so(self):
+        self.open()
+        self.assertEqual(self.output("owner", "stat -c %u /data/row"), "0\n")
+        self.assertRegex(self.warnings(), "no subordinate IDs.*usermod --add-subuids")
+        self.assertRegex(self.warnings(), "limits are not enforced.*systemd-run")
+
+
+class SubordinateOwners(Case):
+    def test_files_keep_their_owners(self):
+        self.open()
+        said = self.output("owner", "chown 5:6 /data/more; stat -c %u:%g:%a /data /data/more")
+        self.assertEqual(said.split(), ["70:70:700", "5:6:644"])
+        self.assertNotIn("subordinate", self.warnings())
+        self.cluster.create(pod("high", "true", securityContext={"runAsUser": 100000}))
+        eventually(lambda: "beyond the 65536 subordinate IDs"
+                   in json.dumps(self.cluster.get("pod", "high")["status"]))
+
+
+class DelegatedCgroup(Case):
+    def test_a_container_has_a_cgroup_of_its_own(self):
+        self.open()
+        self.start("member", "exec sleep 1000")
+        self.assertEqual(self.inside("member", "grep -x 1 /sys/fs/cgroup/cgroup.procs"), "1\n")
+
+
+class HostNetwork(Case):
+    def test_pods_have_the_hosts_address(self):
+        self.open()
+        ready = {"readinessProbe": {"tcpSocket": {"port": 8080}, "periodSeconds": 1}}
+        self.assertEqual(self.start("web", SERVE, ready)["podIP"], "192.0.2.1")
+        said = self.output("client", "wget -qO- 192.0.2.1:8080; cat /etc/resolv.conf")
+        self.assertRegex(said, "^web\n")
+        self.assertNotIn("cluster.local", said)
+        self.assertIn("Services and cluster DNS do not work", self.warnings())
+
+
+class PodNetwork(Case):
+    def test_services_dns_and_egress_also_after_a_restart(self):
+        data = tempfile.mkdtemp()
+        cluster = self.open(data_dir=data, nodes=2)
+        self.assertNotIn("host's network", self.warnings())
+        cluster.apply("{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {"
+                      "selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}}")
+        web = self.start("web", SERVE, nodeName="node-0")
+        client = self.start("client", SERVE, nodeName="node-1")
+        self.assertNotEqual(web["podIP"], client["podIP"])
+        for _ in range(2):
+            eventually(lambda: self.inside("client", "busybox timeout 2 wget -qO- web"), "web\n")
+            self.assertEqual(
+                self.inside("client", "(echo; sleep 0.3) | nc 192.0.2.2 8080"),
+                "gateway 192.0.2.1\n")
+            self.cluster.close(stop_pods=False)
+            self.open(data_dir=data, nodes=2)
+        self.assertEqual(self.output("late", "wget -qO- web"), "web\n")
+
+
+class Program(unittest.TestCase):
+    def test_check_names_what_is_off(self):
+        check = program("check")
+        self.assertEqual(check.returncode, 0, check.stderr)
+        self.assertRegex(check.stdout, "^ok +user namespaces")
+        for name in "subordinate IDs", "resource limits", "pod network":
+            self.assertRegex(check.stdout, f"off +{name}.*\n +remedy: ")
+
+    def test_dev_adopts_its_pods_after_it_was_killed(self):
+        self.assertEqual(program("image", "load", IMAGE_FILE).returncode, 0)
+        (HOME / "pod.json").write_text(json.dumps(pod("kept", "echo $RANDOM; sleep 1000")))
+        logs = []
+        for ending in signal.SIGKILL, signal.SIGTERM:
+            with subprocess.Popen([os.environ["SKIFF_BINARY"], "dev", "--data-dir",
+                                   HOME / ".local/share/skiff"], stdout=subprocess.PIPE) as dev:
+                try:
+                    self.assertRegex(dev.stdout.readline(), b"^ready")
+                    self.assertEqual(program("apply", "-f", HOME / "pod.json").returncode, 0)
+                    logs.append(eventually(lambda: program("logs", "kept").stdout))
+                finally:
+                    dev.send_signal(ending)
+        self.assertEqual(logs[0], logs[1])
+
+
+if __name__ == "__main__":
+    unittest.main()
