@@ -48,6 +48,8 @@ absl::StatusOr<Result> DashboardLoad(const Options& options);
 absl::StatusOr<Result> Dns(const Options& options);
 absl::StatusOr<Result> Services(const Options& options);
 absl::StatusOr<Result> Overlay(const Options& options);
+absl::StatusOr<Result> PythonJobs();
+absl::StatusOr<Result> PythonFirstJob(const Options& options);
 absl::StatusOr<Result> ImagePull(const Options& options);
 absl::StatusOr<Result> WorkerJoin(const Options& options);
 absl::StatusOr<Result> WorkerIdle();
