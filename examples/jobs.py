@@ -30,8 +30,6 @@ def job(name: str, *command: str) -> dict:
 
 
 def main() -> None:
-    if os.geteuid() != 0:
-        sys.exit("jobs.py: running programs in pods needs root: sudo python3 examples/jobs.py")
     begun = time.monotonic()
     with Cluster(runtime="process") as cluster:
         names = []

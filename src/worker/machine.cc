@@ -271,8 +271,9 @@ absl::Status Machine::Stop(bool remove) {
     if (parts.network != nullptr && remove) result.Update(parts.network->Stop(/*remove=*/true));
   }
   nodes_.clear();
-  if (rootless_ != nullptr && rootless_->network() != nullptr && remove)
+  if (rootless_ != nullptr && rootless_->network() != nullptr && remove) {
     rootless_->network()->Remove();
+  }
   rootless_.reset();
   network_loop_.Stop();
   return result;
