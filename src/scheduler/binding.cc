@@ -52,11 +52,14 @@ void Scheduler::Bind(absl::Span<Pod* const> pods) {
     writes.push_back(BindingOf(*pod->object, pod->node));
     ids.emplace_back(pod->info.key, pod->order);
   }
-  Commit(&bindings_, std::move(writes), [this, ids = std::move(ids)](const absl::Status& status) {
-    for (const auto& [key, order] : ids) {
-      if (Pod* pod = Find(key, order)) OnBound(*pod, status);
-    }
-  });
+  const absl::Duration began = loop_->clock().Monotonic();
+  Commit(&bindings_, std::move(writes),
+         [this, began, ids = std::move(ids)](const absl::Status& status) {
+           binding_durations_.Observe(absl::ToDoubleSeconds(loop_->clock().Monotonic() - began));
+           for (const auto& [key, order] : ids) {
+             if (Pod* pod = Find(key, order)) OnBound(*pod, status);
+           }
+         });
 }
 
 void Scheduler::OnBound(Pod& pod, const absl::Status& status) {

@@ -53,6 +53,11 @@ Scheduler::Scheduler(client::Client* client, Executor* loop, RecordEvent record,
       unschedulable_attempts_(metrics->Counter("scheduler_schedule_attempts_total",
                                                "Attempts to schedule pods, by result.",
                                                {{"result", "unschedulable"}})),
+      algorithm_durations_(metrics->Histogram("scheduler_scheduling_algorithm_duration_seconds",
+                                              "Time to choose a node for a pod.")),
+      binding_durations_(metrics->Histogram("scheduler_framework_extension_point_duration_seconds",
+                                            "Time to commit a binding.",
+                                            {{"extension_point", "Bind"}})),
       bindings_(client, loop),
       updates_(client, loop),
       event_writes_(client, loop),
@@ -252,8 +257,10 @@ size_t Scheduler::Attempt(Pod& pod) {
     if (const std::optional<size_t> cost = AttemptGang(pod)) return *cost;
   }
   bool restricted = false;
+  const absl::Duration began = loop_->clock().Monotonic();
   const std::optional<Placement> placement =
       pod.has_claims ? PlaceWithVolumes(pod, &restricted) : Place(pod, nullptr, &restricted);
+  algorithm_durations_.Observe(absl::ToDoubleSeconds(loop_->clock().Monotonic() - began));
   if (!placement) return kSlowAttempt;
   if (!placement->row) {
     OnUnplaced(pod, *placement, restricted);

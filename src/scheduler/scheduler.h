@@ -184,6 +184,8 @@ class Scheduler {
   const Logger logger_;
   prometheus::Counter& bound_;
   prometheus::Counter& unschedulable_attempts_;
+  prometheus::Histogram& algorithm_durations_;
+  prometheus::Histogram& binding_durations_;
 
   // Separate batches, so that a rejected status update or Event does not delay bindings.
   CommitBatcher bindings_;

@@ -182,7 +182,8 @@ class MetricsApiTest(SimulatedCluster):
         config.write_text(json.dumps(self.prometheus_config()))
         prometheus = self.enterContext(subprocess.Popen(
             ["prometheus", f"--config.file={config}", "--web.listen-address=127.0.0.1:9090",
-             f"--storage.tsdb.path={self.directory}/tsdb", "--log.level=error"]))
+             f"--storage.tsdb.path={self.directory}/tsdb", "--log.level=error",
+             "--scrape.discovery-reload-interval=100ms"]))
         self.addCleanup(prometheus.kill)
 
         def query(expression):
@@ -200,6 +201,9 @@ class MetricsApiTest(SimulatedCluster):
                 'apiserver_storage_objects{resource="nodes"} == 2',
                 "histogram_quantile(0.5, etcd_request_duration_seconds_bucket) > 0",
                 "kubelet_pod_start_duration_seconds_count >= 4",
+                'scheduler_schedule_attempts_total{result="scheduled"} >= 1',
+                "scheduler_scheduling_algorithm_duration_seconds_count >= 1",
+                "scheduler_framework_extension_point_duration_seconds_count >= 1",
                 'workqueue_adds_total{name="node-controller"} >= 2',
                 'workqueue_work_duration_seconds_count{name="node-controller"} >= 2'):
             with self.subTest(expression):

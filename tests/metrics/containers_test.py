@@ -33,12 +33,15 @@ class ContainerMetricsTest(support.KubectlTest):
         busy["spec"]["containers"][0].update(command=["sh", "-c", BUSY],
                                              resources={"limits": {"cpu": "100m"}})
         exporter, silent = support.pod("exporter", EXPORTER), support.pod("silent")
+        process = support.pod("process", runtimeClassName="process")
         for one in (exporter, silent):
             one["metadata"]["annotations"] = {"prometheus.io/scrape": "true",
                                               "prometheus.io/port": "9100",
                                               "prometheus.io/path": "/stats"}
-        process = support.pod("process", runtimeClassName="process")
-        cls.create(busy, exporter, silent, process)
+        pods = {"apiVersion": "v1", "kind": "List", "items": [busy, exporter, silent, process]}
+        cls.kubectl("create", "-f", "-", given=json.dumps(pods).encode())
+        cls.addClassCleanup(cls.kubectl, "delete", "pods", "--all")  # Faster than a shutdown.
+        cls.kubectl("wait", "--for", "condition=Ready", "pods", "--all")
 
     def raw(self, path):
         return json.loads(self.kubectl("get", "--raw", path)[0])

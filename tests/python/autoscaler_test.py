@@ -2,9 +2,8 @@
 import math
 import unittest
 
-from support import pod
-
 import skiff
+from support import pod
 
 HPA = "horizontalpodautoscalers.v2.autoscaling"
 CPU = "fake.skiff.dev/cpu-usage"

@@ -1,9 +1,8 @@
 """Node-pressure conditions and evictions."""
 import unittest
 
-from support import pod
-
 import skiff
+from support import pod
 
 
 def using(name, memory, request=None, priority_class=None):
