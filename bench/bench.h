@@ -54,6 +54,8 @@ absl::StatusOr<Result> ImagePull(const Options& options);
 absl::StatusOr<Result> WorkerJoin(const Options& options);
 absl::StatusOr<Result> WorkerIdle();
 absl::StatusOr<Result> WorkerMesh();
+absl::StatusOr<Result> MetricsSampling();
+absl::StatusOr<Result> AutoscaleLatency(const Options& options);
 absl::StatusOr<Result> SimHour();
 absl::StatusOr<Result> Restore();
 

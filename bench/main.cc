@@ -49,6 +49,10 @@ constexpr Bench kBenches[] = {
     {"worker-idle", "memory of skiff node without pods", &Always<&WorkerIdle>},
     {"worker-mesh", "50 workers: from the last join until all pods reach all",
      &Always<&WorkerMesh>},
+    {"metrics-sampling", "CPU that reading the metrics of 200 pods takes",
+     &Always<&MetricsSampling>},
+    {"autoscale-latency", "a published metric crosses its target, until the new pod runs",
+     &AutoscaleLatency},
     {"sim-hour", "an hour of 3 members and 100 nodes in virtual time", &Always<&SimHour>},
     {"restore", "a cluster of pods brought back to a saved state", &Always<&Restore>},
 };

@@ -1,4 +1,4 @@
-// Workers in network namespaces: join time, idle memory, and 50 of them. workers.py does the work.
+// Benchmarks with real pods whose work a Python script does: workers.py and metrics.py.
 #include <unistd.h>
 
 #include <fstream>
@@ -14,13 +14,14 @@ namespace {
 
 constexpr int kMeshWorkers = 50;
 constexpr int kIdleSeconds = 10;
+constexpr int kSampledPods = 200;
 
-absl::StatusOr<Result> MeasureWorkers(const char* name, int count) {
-  if (geteuid() != 0) return absl::PermissionDeniedError("workers with real pods need root");
+absl::StatusOr<Result> MeasureByScript(const char* script, const char* name, int count) {
+  if (geteuid() != 0) return absl::PermissionDeniedError("real pods need root");
   const Scratch scratch;
   const std::string log = scratch.path() + "/log";
   Wait(Spawn({"unshare", "--net", "--mount", "/usr/bin/python3", "-B",
-              absl::StrCat(SKIFF_SOURCE_DIR, "/bench/workers.py"),
+              absl::StrCat(SKIFF_SOURCE_DIR, "/bench/", script),
               absl::StrCat(SKIFF_BINARY_DIR, "/skiff"), scratch.path(), name, absl::StrCat(count)},
              log));
   std::stringstream output;
@@ -31,16 +32,24 @@ absl::StatusOr<Result> MeasureWorkers(const char* name, int count) {
     double value = 0;
     if (words.size() == 2 && absl::SimpleAtod(words[1], &value)) result.figures[words[0]] = value;
   }
-  if (result.figures.empty()) return absl::InternalError("workers.py failed:\n" + output.str());
+  if (result.figures.empty())
+    return absl::InternalError(absl::StrCat(script, " failed:\n", output.str()));
   return result;
 }
 
 }  // namespace
 
 absl::StatusOr<Result> WorkerJoin(const Options& options) {
-  return MeasureWorkers("join", options.rounds);
+  return MeasureByScript("workers.py", "join", options.rounds);
 }
-absl::StatusOr<Result> WorkerIdle() { return MeasureWorkers("idle", kIdleSeconds); }
-absl::StatusOr<Result> WorkerMesh() { return MeasureWorkers("mesh", kMeshWorkers); }
+absl::StatusOr<Result> WorkerIdle() { return MeasureByScript("workers.py", "idle", kIdleSeconds); }
+absl::StatusOr<Result> WorkerMesh() { return MeasureByScript("workers.py", "mesh", kMeshWorkers); }
+
+absl::StatusOr<Result> MetricsSampling() {
+  return MeasureByScript("metrics.py", "sampling", kSampledPods);
+}
+absl::StatusOr<Result> AutoscaleLatency(const Options& options) {
+  return MeasureByScript("metrics.py", "autoscale", options.rounds);
+}
 
 }  // namespace skiff::bench
