@@ -56,6 +56,8 @@ absl::StatusOr<Result> WorkerIdle();
 absl::StatusOr<Result> WorkerMesh();
 absl::StatusOr<Result> MetricsSampling();
 absl::StatusOr<Result> AutoscaleLatency(const Options& options);
+absl::StatusOr<Result> Policy(const Options& options);
+absl::StatusOr<Result> LoadBalancerFailover(const Options& options);
 absl::StatusOr<Result> SimHour();
 absl::StatusOr<Result> Restore();
 

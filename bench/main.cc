@@ -53,6 +53,10 @@ constexpr Bench kBenches[] = {
      &Always<&MetricsSampling>},
     {"autoscale-latency", "a published metric crosses its target, until the new pod runs",
      &AutoscaleLatency},
+    {"policy", "pod traffic with 1,000 NetworkPolicies, beside none; a change until in force",
+     &Policy},
+    {"load-balancer-failover", "a pool address answers again after its node dies",
+     &LoadBalancerFailover},
     {"sim-hour", "an hour of 3 members and 100 nodes in virtual time", &Always<&SimHour>},
     {"restore", "a cluster of pods brought back to a saved state", &Always<&Restore>},
 };

@@ -1,4 +1,4 @@
-// Benchmarks with real pods whose work a Python script does: workers.py and metrics.py.
+// Benchmarks with real pods whose work a Python script does: workers.py, metrics.py, traffic.py.
 #include <unistd.h>
 
 #include <fstream>
@@ -50,6 +50,13 @@ absl::StatusOr<Result> MetricsSampling() {
 }
 absl::StatusOr<Result> AutoscaleLatency(const Options& options) {
   return MeasureByScript("metrics.py", "autoscale", options.rounds);
+}
+
+absl::StatusOr<Result> Policy(const Options& options) {
+  return MeasureByScript("traffic.py", "policy", options.rounds);
+}
+absl::StatusOr<Result> LoadBalancerFailover(const Options& options) {
+  return MeasureByScript("traffic.py", "failover", options.rounds);
 }
 
 }  // namespace skiff::bench

@@ -62,7 +62,8 @@ def network_of(pid: int) -> Iterator[None]:
 class Cluster:
     """One server without nodes in this namespace, which is also the router."""
 
-    def __init__(self, skiff: str, directory: Path, stack: contextlib.ExitStack) -> None:
+    def __init__(self, skiff: str, directory: Path, stack: contextlib.ExitStack,
+                 *flags: str) -> None:
         self.skiff, self.directory, self.stack = skiff, directory, stack
         self.pods: dict[str, tuple[int, str]] = {}  # Process and address, by node.
         self.seen: set[str] = set()
@@ -72,7 +73,7 @@ class Cluster:
            "echo 1 > /proc/sys/net/ipv4/ip_forward")
         data = directory / "server"
         self.start([skiff, "dev", "--nodes", "0", "--listen", f"{SERVER}:6443", "--data-dir",
-                    str(data), "--kubeconfig", os.environ["KUBECONFIG"]])
+                    str(data), "--kubeconfig", os.environ["KUBECONFIG"], *flags])
         self.token = sh(f"{skiff} token create --data-dir {data}").strip()
         sh(f"sh {Path(__file__).parent}/../examples/make-image.sh bench:v1 {directory}/image.tar;"
            f"{skiff} image load --data-dir {data} {directory}/image.tar")
