@@ -624,8 +624,9 @@ SKIFF_API void skiff_options_set_permute_order(skiff_options* options, int permu
  * persistentvolume-protection-controller, persistentvolumeclaim-protection-controller,
  * pod-garbage-collector, replicaset-controller, replication-controller, resourcequota-controller,
  * root-ca-certificate-publisher-controller, service-cidr-controller, service-ip-address-controller,
- * serviceaccount-controller, serviceaccount-token-controller, statefulset-controller,
- * system-objects-controller, volumeattributesclass-protection-controller. NULL or "": all run. */
+ * service-lb-controller, serviceaccount-controller, serviceaccount-token-controller,
+ * statefulset-controller, system-objects-controller, volumeattributesclass-protection-controller.
+ * NULL or "": all run. */
 SKIFF_API void skiff_options_set_controllers_off(skiff_options* options, const char* names);
 
 /* The seed of a virtual clock; 0 for a real one, or NULL. Does not block. */

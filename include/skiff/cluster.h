@@ -95,9 +95,9 @@ struct ClusterOptions {
   // persistentvolume-binder-controller, persistentvolume-protection-controller,
   // persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,
   // replication-controller, resourcequota-controller, root-ca-certificate-publisher-controller,
-  // service-cidr-controller, service-ip-address-controller, serviceaccount-controller,
-  // serviceaccount-token-controller, statefulset-controller, system-objects-controller,
-  // volumeattributesclass-protection-controller.
+  // service-cidr-controller, service-ip-address-controller, service-lb-controller,
+  // serviceaccount-controller, serviceaccount-token-controller, statefulset-controller,
+  // system-objects-controller, volumeattributesclass-protection-controller.
   std::set<std::string> controllers_off;
 
   // The network settings are fixed when the cluster is created. An empty string means the stored
