@@ -45,6 +45,7 @@ absl::StatusOr<Result> StoreSize(const Options& options);
 absl::StatusOr<Result> StoreGrowth(const Options& options);
 absl::StatusOr<Result> Failover(const Options& options);
 absl::StatusOr<Result> DashboardLoad(const Options& options);
+absl::StatusOr<Result> Ingress(const Options& options);
 absl::StatusOr<Result> Dns(const Options& options);
 absl::StatusOr<Result> Services(const Options& options);
 absl::StatusOr<Result> Overlay(const Options& options);

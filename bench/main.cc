@@ -37,6 +37,7 @@ constexpr Bench kBenches[] = {
     {"store-watch", "from a put to its event, beside etcd", &StoreWatch},
     {"store-size", "memory, disk and restart with many keys, beside etcd", &StoreSize},
     {"store-growth", "a write's cost and an object's memory as the store grows", &StoreGrowth},
+    {"ingress", "requests a second through an Ingress, beside nginx as a proxy", &Ingress},
     {"dns", "cluster DNS queries a second, beside dnsmasq", &Dns},
     {"services", "connections and endpoint changes with 10,000 Services, beside one", &Services},
     {"overlay", "TCP between pods on two hosts, beside a VXLAN made by hand", &Overlay},

@@ -8,7 +8,7 @@ target_compile_options(skiff_capi PRIVATE ${SKIFF_WARNINGS})
 target_link_libraries(skiff_capi PUBLIC skiff_cluster skiff_dashboard)
 
 set(rooms skiff_capi skiff_cluster skiff_worker skiff_node skiff_apiserver skiff_controllers skiff_scheduler
-  skiff_network skiff_dns skiff_runtime skiff_store skiff_streaming skiff_client
+  skiff_network skiff_dns skiff_ingress skiff_runtime skiff_store skiff_streaming skiff_client
   skiff_raft skiff_http skiff_cel skiff_api skiff_pch
   skiff_dashboard skiff_proto skiff_base skiff_head_bytes)
 

@@ -1,6 +1,7 @@
 #include "api/system_objects.h"
 
 #include "api/default_roles.h"
+#include "api/ingress_class.h"
 #include "api/local_path.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
@@ -166,6 +167,7 @@ SystemObjectList MakeSystemObjects(bool api_in_pods, const ClusterNetwork& netwo
   }
   out.push_back(DnsService(network.DnsServiceIp()));
   out.push_back(MakeLocalPathClass());
+  if (!network.add_ons.IsDisabled(AddOn::kIngress)) out.push_back(MakeBuiltInIngressClass());
   Append(SystemPriorityClasses(), &out);
   Append(MandatoryPriorityLevels(), &out);
   Append(MandatoryFlowSchemas(), &out);

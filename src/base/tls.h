@@ -40,8 +40,8 @@ struct TlsOptions {
   // By ALPN (RFC 7301), the one that is liked best first; the server chooses. A client that knows
   // none of the server's is served all the same.
   std::vector<std::string> protocols;
-  // A server's SNI (RFC 6066): returns the context for the name that a client asks for, which may be
-  // empty. The result is never null, and stays valid until the current call of Feed returns.
+  // A server's SNI (RFC 6066): returns the context for the name that a client asks for, which may
+  // be empty. The result is never null, and stays valid until the current call of Feed returns.
   std::function<const TlsContext*(absl::string_view server_name)> select_context;
 };
 

@@ -4,6 +4,7 @@
 #include "controllers/autoscaling/autoscaler_controller.h"
 #include "controllers/balancer/load_balancer.h"
 #include "controllers/controller.h"
+#include "controllers/ingress/ingress_status.h"
 #include "controllers/node/node_ipam.h"
 #include "controllers/storage/storage_controllers.h"
 
@@ -14,6 +15,7 @@ absl::Span<const ControllerRow> ControllerTable() {
   static const auto* const kRows = new std::vector<ControllerRow>{
       {"ephemeral-volume-controller", MakeEphemeralVolumeController},
       {"horizontal-pod-autoscaler", MakeHorizontalPodAutoscaler},
+      {"ingress-status-controller", MakeIngressStatusController},
       {"local-path-provisioner", MakeLocalPathProvisioner},
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
       {"node-ipam-controller", MakeNodeIpamController},

@@ -1,1 +1,1 @@
-skiff_room(worker DEPS skiff_node skiff_network skiff_dns skiff_runtime)
+skiff_room(worker DEPS skiff_node skiff_network skiff_dns skiff_ingress skiff_runtime)

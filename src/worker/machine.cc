@@ -109,6 +109,10 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   if (rootless_ != nullptr) return absl::OkStatus();
   kubelet->host_ip = FormatIpv4(layout.node_address());
   if (index != 0) return absl::OkStatus();
+  network_loop_.Post([this, node = network::ingress::IngressNode{kubelet->name, kubelet->host_ip}] {
+    ingress_ = std::make_unique<network::ingress::IngressController>(
+        node, options_.client, &network_loop_, Logger(options_.sink, "ingress"));
+  });
   for (const network::NetworkFinding& finding : network::CheckFirewall()) {
     if (finding.ok) continue;
     Logger(options_.sink, "network").Warning("%s; to allow it: %s", finding.detail, finding.remedy);
@@ -261,6 +265,7 @@ bool Machine::HasPods() const {
 
 absl::Status Machine::Stop(bool remove) {
   RunOnLoop(&network_loop_, [this] { dns_.Stop(); });
+  RunOnLoop(&network_loop_, [this] { ingress_.reset(); });
   // With an underlay, the network also carries node ports to the pods of other machines.
   remove = remove || (options_.underlay == 0 && !HasPods());
   absl::Status result;

@@ -12,6 +12,7 @@
 #include "api/cluster_network.h"
 #include "base/uv_executor.h"
 #include "network/dns/cluster_dns.h"
+#include "network/ingress/ingress_controller.h"
 #include "network/node_network.h"
 #include "node/node.h"
 #include "runtime/image/image_store.h"
@@ -78,6 +79,7 @@ class Machine {
   UvExecutor network_loop_{"skiff-network"};
   network::dns::ClusterDns dns_;
   std::unique_ptr<RootlessHost> rootless_;  // Null for root.
+  std::unique_ptr<network::ingress::IngressController> ingress_;  // On the network's loop.
   std::vector<NodeParts> nodes_;
 };
 

@@ -257,6 +257,10 @@ def main():
             Api(cluster.url).ask("PATCH", "/apis/storage.k8s.io/v1/storageclasses/local-path",
                                  {"metadata": {"annotations": None}},
                                  **{"Content-Type": "application/merge-patch+json"})
+            # Nor had it a default IngressClass.
+            Api(cluster.url).ask("PATCH", "/apis/networking.k8s.io/v1/ingressclasses/skiff",
+                                 {"metadata": {"annotations": None}},
+                                 **{"Content-Type": "application/merge-patch+json"})
             for write in WRITES:
                 file = FOLDER / f"{write}.jsonl"
                 if recorded:

@@ -1,6 +1,7 @@
 // DefaultStorageClass and DefaultIngressClass: the class of what names none.
 // PersistentVolumeClaimResize: whether a class lets its volumes grow.
 #include "api/errors.h"
+#include "api/ingress_class.h"
 #include "api/pod_resources.h"
 #include "api/storage.h"
 #include "apiserver/admission/admission.h"
@@ -25,7 +26,9 @@ std::string DefaultOf(const AdmissionRequest& request, const api::ResourceInfo& 
     });
     if (!is_default) return;
     // They come by name.
-    if (best == nullptr ||
+    // The built-in class is the default only if no other class is.
+    if (best != nullptr && api::IsBuiltInIngressClass(*one)) return;
+    if (best == nullptr || api::IsBuiltInIngressClass(*best) ||
         one->meta().creation_timestamp().seconds() > best->meta().creation_timestamp().seconds()) {
       best = one;
     }

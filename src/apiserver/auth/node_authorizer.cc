@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "api/containers.h"
+#include "api/ingress_class.h"
 #include "api/selector.h"
 #include "apiserver/auth/node_identity.h"
 
@@ -30,6 +31,8 @@ constexpr NodeRule kNodeRules[] = {
     {"", "events", "create update patch"},
     {"events.k8s.io", "events", "create update patch"},
     {"discovery.k8s.io", "endpointslices", "get list watch"},
+    {"networking.k8s.io", "ingressclasses", "get list watch"},
+    {"networking.k8s.io", "ingresses", "get list watch"},
     {"networking.k8s.io", "servicecidrs", "get list watch"},
     {"networking.k8s.io", "networkpolicies", "get list watch"},
     {"node.k8s.io", "runtimeclasses", "get list watch"},
@@ -105,6 +108,30 @@ bool PodUsesAccount(const corev1::Pod& pod, absl::string_view name) {
   return pod.spec().service_account_name() == name;
 }
 
+// Every node runs the Ingress proxy. The built-in class is absent if that is disabled.
+bool ServedIngressUsesSecret(const store::Snapshot& state, absl::string_view name_space,
+                             absl::string_view name) {
+  if (name_space.empty() || name.empty()) return false;
+  api::ServedIngressClasses classes;
+  bool enabled = false;
+  state.Scan(store::Prefix(api::ResourceOf<networkingv1::IngressClass>()), "",
+             [&](absl::string_view, const api::ObjectPtr& one) {
+               classes.Add(*one);
+               enabled = enabled || api::IsBuiltInIngressClass(*one);
+               return true;
+             });
+  if (!enabled) return false;
+  bool found = false;
+  state.Scan(store::Prefix(api::ResourceOf<networkingv1::Ingress>(), name_space), "",
+             [&](absl::string_view, const api::ObjectPtr& one) {
+               found = classes.Serves(*one) &&
+                       absl::c_any_of(one->As<networkingv1::Ingress>().spec().tls(),
+                                      [&](const auto& tls) { return tls.secret_name() == name; });
+               return !found;
+             });
+  return found;
+}
+
 // Answers whether a node is related to an object through one of its pods.
 class NodeRelations {
  public:
@@ -123,7 +150,10 @@ class NodeRelations {
     }
     if (!IsVerbAmong(asked.verb, "get list watch")) return false;
     if (resource == "pods") return ReadsOwnPods(asked);
-    if (resource == "secrets") return Uses(PodUsesSecret, asked.name_space, asked.name);
+    if (resource == "secrets") {
+      return Uses(PodUsesSecret, asked.name_space, asked.name) ||
+             ServedIngressUsesSecret(state_, asked.name_space, asked.name);
+    }
     if (resource == "configmaps") return Uses(PodUsesConfigMap, asked.name_space, asked.name);
     if (resource == "serviceaccounts") return Uses(PodUsesAccount, asked.name_space, asked.name);
     if (resource == "persistentvolumeclaims") {

@@ -1,0 +1,1 @@
+skiff_room(ingress DEPS skiff_client skiff_http skiff_network PkgConfig::re2)

@@ -1,0 +1,35 @@
+// Turns Ingresses, Services and EndpointSlices into a route table.
+//
+// Threads: any; pure.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "network/ingress/annotations.h"
+
+namespace skiff::network::ingress {
+
+// The keys of all maps are "NAMESPACE/NAME".
+using ObjectsByKey = std::map<std::string, api::ObjectPtr>;
+using Certificates = std::map<std::string, absl::StatusOr<std::shared_ptr<const TlsContext>>>;
+
+struct BuiltRoutes {
+  std::shared_ptr<RouteTable> table = std::make_shared<RouteTable>();
+  std::vector<Problem> problems;
+  std::set<std::string> services;  // Those that the table depends on, existing or not.
+};
+
+// `ingresses` are those that are served. Where two have the same rule, the older one wins.
+// `certificates` has the result of loading each Secret; one that it lacks is not known yet.
+BuiltRoutes BuildRoutes(std::vector<api::ObjectPtr> ingresses, const ObjectsByKey& services,
+                        const ObjectsByKey& slices, const Certificates& certificates);
+
+// Returns the key of the Service to which an EndpointSlice belongs.
+std::string ServiceKeyOfSlice(const api::Object& slice);
+
+}  // namespace skiff::network::ingress
