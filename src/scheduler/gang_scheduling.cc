@@ -147,7 +147,7 @@ std::optional<size_t> Scheduler::AttemptGang(Pod& pod) {
   std::vector<Pod*> members;
   for (const auto& [position, member] : pending) members.push_back(member);
   PlaceGang(members, needed);
-  return members.size();
+  return members.size() * CostOfAttempt(pod);
 }
 
 void Scheduler::PlaceGang(const std::vector<Pod*>& members, size_t needed) {

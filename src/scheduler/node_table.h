@@ -48,6 +48,7 @@ struct Placement {
   // Why nobody is: why the pod may not ask for it, or else what FindVictims says of the nodes.
   std::string ineligible;
   std::map<std::string, int> preemption;
+  size_t pods_examined = 0;  // By FindVictims, as a measure of its work.
   // "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) were unschedulable. no new claims to
   // deallocate, preemption: 0/3 nodes are available: 1 No preemption victims found for incoming
   // pod, 2 Preemption is not helpful for scheduling."

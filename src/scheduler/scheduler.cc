@@ -13,8 +13,8 @@ namespace {
 
 // The loop runs other tasks, such as Stop, after this many attempts.
 constexpr size_t kAttemptsPerPass = 256;
-// An attempt that searches for victims, or that checks volumes node by node, counts as this many.
-constexpr size_t kSlowAttempt = 4;
+// Checking the volumes on this many nodes, or examining this many victims, counts as an attempt.
+constexpr size_t kChecksPerAttempt = 512;
 // No attempt starts while this many commits are in flight, which bounds the store's backlog.
 constexpr int kMaxInFlight = 2048;
 // Between attempts to bind one pod: doubled each time.
@@ -243,6 +243,10 @@ void Scheduler::Pass() {
   if (queue_.HasWork() && in_flight_ < kMaxInFlight) PostPass();
 }
 
+size_t Scheduler::CostOfAttempt(const Pod& pod) const {
+  return 1 + (pod.has_claims ? table_.size() / kChecksPerAttempt : 0);
+}
+
 size_t Scheduler::Attempt(Pod& pod) {
   if (pod.external != nullptr) {
     queue_.Remove(&pod);
@@ -251,7 +255,7 @@ size_t Scheduler::Attempt(Pod& pod) {
     } else {
       ApplyAssignments({&pod});
     }
-    return 1;
+    return CostOfAttempt(pod);
   }
   if (pod.gang_role == GangRole::kPending) {
     if (const std::optional<size_t> cost = AttemptGang(pod)) return *cost;
@@ -261,14 +265,15 @@ size_t Scheduler::Attempt(Pod& pod) {
   const std::optional<Placement> placement =
       pod.has_claims ? PlaceWithVolumes(pod, &restricted) : Place(pod, nullptr, &restricted);
   algorithm_durations_.Observe(absl::ToDoubleSeconds(loop_->clock().Monotonic() - began));
-  if (!placement) return kSlowAttempt;
+  const size_t cost = CostOfAttempt(pod);
+  if (!placement) return cost;
   if (!placement->row) {
     OnUnplaced(pod, *placement, restricted);
-    return kSlowAttempt;
+    return cost + placement->pods_examined / kChecksPerAttempt;
   }
   Assume(pod, *placement->row);
   Bind({&pod});
-  return pod.has_claims ? kSlowAttempt : 1;
+  return cost;
 }
 
 void Scheduler::Assume(Pod& pod, NodeRow row) {

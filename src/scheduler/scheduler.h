@@ -129,6 +129,7 @@ class Scheduler {
   void Pass();
   // One scheduling attempt. Returns its cost, in attempts that find a node at once.
   size_t Attempt(Pod& pod);
+  size_t CostOfAttempt(const Pod& pod) const;
   // Accounts the pod to its chosen node, ahead of the binding.
   void Assume(Pod& pod, NodeRow row);
   void OnUnplaced(Pod& pod, const Placement& placement, bool restricted);

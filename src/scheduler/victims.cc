@@ -196,7 +196,9 @@ void NodeTable::FindVictims(const PodInfo& info, const Budgets& budgets, Rng& rn
   for (size_t i = 0; i < blocks.size() && !has_enough(); ++i) {
     const RowBlock& block = blocks[(begin + i) % blocks.size()];
     RowBlock{0, std::rotr(block.bits, rotation)}.ForEach([&](size_t bit) {
-      if (search.Examine(block.index * kBlockRows + (bit + rotation) % kBlockRows)) ++found;
+      const NodeRow row = block.index * kBlockRows + (bit + rotation) % kBlockRows;
+      placement->pods_examined += pods(row).size();
+      if (search.Examine(row)) ++found;
     });
   }
   placement->victims = std::move(search.best());
