@@ -43,6 +43,7 @@ void History::Begin(std::shared_ptr<const TreeSnapshot> snapshot) {
     events_.clear();
     bytes_ = 0;
     snapshots_.clear();
+    pods_by_node_.reset();
     floor_ = snapshot->revision();
     present_ = std::move(snapshot);
   }
@@ -94,14 +95,22 @@ std::vector<std::pair<History::WatcherPtr, History::Batch>> History::Route(
   std::vector<std::pair<WatcherPtr, Batch>> out;
   std::vector<std::vector<WatcherPtr>*> order;  // Of first event: the same in every run.
   for (const Event& event : events) {
-    registry_->ForEachOf(event.key, [&](std::vector<WatcherPtr>* watchers) {
+    const auto add = [&](std::vector<WatcherPtr>* watchers) {
       auto& batch = batches[watchers];
       if (batch == nullptr) {
         batch = std::make_shared<std::vector<Event>>();
         order.push_back(watchers);
       }
       batch->push_back(event);
-    });
+    };
+    registry_->ForEachOf(event.key, add);
+    const std::string before = NodePrefixOf(event.previous);
+    const std::string now = NodePrefixOf(event.object);
+    for (const std::string& prefix : {before, now == before ? "" : now}) {
+      if (prefix.empty()) continue;
+      const auto of_node = registry_->by_prefix.find(prefix);
+      if (of_node != registry_->by_prefix.end()) add(&of_node->second);
+    }
   }
   for (std::vector<WatcherPtr>* watchers : order) {
     for (const WatcherPtr& watcher : *watchers) out.emplace_back(watcher, batches[watchers]);
@@ -113,6 +122,9 @@ History::Forgotten History::Append(std::vector<Event> events, int64_t bytes,
                                    std::shared_ptr<const TreeSnapshot> snapshot) {
   MutexLock lock(&mutex_);
   routed_ = Route(events);
+  if (pods_by_node_) {
+    for (const Event& event : events) pods_by_node_->Apply(event);
+  }
   const absl::Duration now = executor_->clock().Monotonic();
   const int64_t each = events.empty() ? 0 : bytes / static_cast<int64_t>(events.size());
   for (Event& event : events) events_.push_back({now, each, std::move(event)});
@@ -135,8 +147,13 @@ std::deque<History::Past>::const_iterator History::After(uint64_t revision) cons
 
 History::Batch History::Select(const std::string& prefix, uint64_t after) const {
   auto out = std::make_shared<std::vector<Event>>();
+  const bool of_node = IsPodsOfNodePrefix(prefix);
   for (auto it = After(after); it != events_.end(); ++it) {
-    if (absl::StartsWith(it->event.key, prefix)) out->push_back(it->event);
+    const Event& event = it->event;
+    if (of_node ? NodePrefixOf(event.object) == prefix || NodePrefixOf(event.previous) == prefix
+                : absl::StartsWith(event.key, prefix)) {
+      out->push_back(event);
+    }
   }
   return out;
 }
@@ -167,13 +184,17 @@ absl::StatusOr<std::unique_ptr<Watch>> History::StartWatch(std::string prefix, u
       return absl::OutOfRangeError(
           absl::StrCat("too old resource version: ", after, " (", floor_ + 1, ")"));
     }
-    if (after > present_->revision()) {
+    const bool lists = after == kAfterInitialList && IsPodsOfNodePrefix(watcher->prefix);
+    if (lists && !pods_by_node_) pods_by_node_.emplace(*present_);
+    if (!lists && after > present_->revision()) {
       return absl::InvalidArgumentError(
           absl::StrCat("Too large resource version: ", after, ", current: ", present_->revision()));
     }
     // Both under the lock that Append takes: an event is in the backlog or routed, never both or
     // neither.
-    watcher->backlog = Select(watcher->prefix, after);
+    watcher->backlog = lists ? std::make_shared<const std::vector<Event>>(
+                                   pods_by_node_->InitialList(watcher->prefix, *present_))
+                             : Select(watcher->prefix, after);
     MutexLock registry_lock(&registry_->mutex);
     registry_->by_prefix[watcher->prefix].push_back(watcher);
   }

@@ -9,11 +9,13 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
+#include "store/pods_by_node.h"
 #include "store/state_machine.h"
 #include "store/store.h"
 
@@ -101,6 +103,7 @@ class History {
   std::map<uint64_t, std::shared_ptr<const TreeSnapshot>> snapshots_ ABSL_GUARDED_BY(mutex_);
   uint64_t floor_ ABSL_GUARDED_BY(mutex_) = 0;  // Events after it are all here.
   std::shared_ptr<const TreeSnapshot> present_ ABSL_GUARDED_BY(mutex_);
+  std::optional<PodsByNode> pods_by_node_ ABSL_GUARDED_BY(mutex_);  // Built on first use.
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -8,6 +8,7 @@
 #include "apiserver/rest/selection.h"
 #include "apiserver/rest/server.h"
 #include "base/mutex.h"
+#include "store/pods_by_node.h"
 
 namespace skiff::apiserver {
 
@@ -204,6 +205,22 @@ class RelayWatch final : public ServedWatch {
   const std::unique_ptr<store::Watch> definition_;  // Null: every cluster has the resource.
 };
 
+// Returns the narrowest prefix whose events include all that the selection matches, so that the
+// store does not offer every event to the watch of every kubelet.
+std::string WatchPrefix(const api::ResourceInfo& resource, const std::string& name_space,
+                        const api::FieldSelector& fields) {
+  const auto name = fields.Exact("metadata.name");
+  if (name && (!resource.namespaced || !name_space.empty())) {
+    return store::Key(resource, name_space, *name);
+  }
+  const auto node = fields.Exact("spec.nodeName");
+  if (&resource == &api::ResourceOf<corev1::Pod>() && name_space.empty() && node &&
+      !node->empty()) {
+    return store::PodsOfNodePrefix(*node);
+  }
+  return store::Prefix(resource, name_space);
+}
+
 // A watch that is opened once the store has passed a read barrier. The watcher's executor may be
 // gone when the handle is, so nothing is posted to it after that.
 class BarrierWatch final : public client::Watch {
@@ -278,6 +295,7 @@ std::unique_ptr<ServedWatch> Server::OpenWatch(const api::ResourceInfo& resource
   const CustomVersionPtr custom = FindCustom(resource);
   auto selection = ParseSelection(resource, custom, options.label_selector, options.field_selector);
   if (!selection.ok()) return fail(selection.status());
+  const std::string prefix = WatchPrefix(resource, options.name_space, selection->fields);
   Relay::Serve serve;
   if (api::IsCustom(resource) || resource.stored_as != nullptr) {
     serve = [this, &resource](const api::ObjectPtr& object, Conversions* conversions) {
@@ -286,9 +304,11 @@ std::unique_ptr<ServedWatch> Server::OpenWatch(const api::ResourceInfo& resource
   }
   relay->Begin(*std::move(selection), std::move(serve),
                served && custom != nullptr ? this : nullptr);
-  const std::string prefix = store::Prefix(resource, options.name_space);
   uint64_t after = options.after_revision;
-  if (after == 0) {
+  if (after == store::kAfterInitialList) return fail(TooLargeResourceVersion(after, revision()));
+  if (after == 0 && store::IsPodsOfNodePrefix(prefix)) {
+    after = store::kAfterInitialList;
+  } else if (after == 0) {
     const auto snapshot = store_->snapshot();
     after = snapshot->revision();
     relay->PassAll(*snapshot, prefix);
