@@ -5,6 +5,7 @@
 #include "controllers/controllers.h"
 #include "controllers/endpoint_slices.h"
 #include "controllers/endpoints.h"
+#include "controllers/pods_on_nodes.h"
 #include "controllers/service_pods.h"
 #include "controllers/slice_mirroring.h"
 #include "controllers/slice_packing.h"
@@ -91,17 +92,16 @@ void ControllerManager::AddEndpointSlices() {
   OnPodsOfServices(pods, services, runner);
   OnSlices(kSliceController, slices, runner);
   // Pods may be seen before their node, and a zone may be told late.
-  nodes.AddHandler([&, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+  const auto on_nodes = PodsOnNodes::Follow(pods);
+  nodes.AddHandler([&, runner, on_nodes](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     const api::ObjectPtr& node = now != nullptr ? now : before;
     if (node == nullptr || !nodes.synced()) return;  // At the start every service is looked at.
     if (before != nullptr && now != nullptr &&
         api::LabelOf(before->meta(), kZone) == api::LabelOf(now->meta(), kZone)) {
       return;
     }
-    for (const auto& [key, pod] : pods.objects()) {
-      if (pod->As<corev1::Pod>().spec().node_name() == node->meta().name()) {
-        WakeServicesOf(*pod, services, runner);
-      }
+    for (const api::ObjectPtr& pod : on_nodes->On(node->meta().name())) {
+      WakeServicesOf(*pod, services, runner);
     }
   });
 }

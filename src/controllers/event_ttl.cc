@@ -8,6 +8,18 @@ namespace skiff::controllers {
 namespace {
 
 constexpr absl::Duration kKept = absl::Hours(1);
+constexpr size_t kEventDeleteBatch = 250;
+
+// Events of other writers stay for their hour.
+bool IsRoutineEvent(const api::Object& object) {
+  const auto& event = object.As<corev1::Event>();
+  const auto& writers = event.metadata().managed_fields();
+  return event.type() == "Normal" &&
+         std::any_of(writers.begin(), writers.end(), [](const auto& writer) {
+           return writer.manager() == "kubelet" || writer.manager() == "kube-scheduler" ||
+                  writer.manager() == "kube-controller-manager";
+         });
+}
 
 }  // namespace
 
@@ -26,6 +38,23 @@ Plan ReconcileEvent(const api::ObjectPtr& event, absl::Time now) {
   if (now < last + kKept) {
     plan.WakeAt(last + kKept);
   } else {
+    plan.writes.push_back(client::Write::Delete(*event));
+  }
+  return plan;
+}
+
+bool EventLimit::Observe(const api::ObjectPtr& before, const api::ObjectPtr& now) {
+  if (before != nullptr) by_age_.erase({before->revision(), before->meta().uid()});
+  if (now != nullptr && IsRoutineEvent(*now)) by_age_[{now->revision(), now->meta().uid()}] = now;
+  return by_age_.size() > kMostEvents;
+}
+
+Plan EventLimit::Reconcile() const {
+  Plan plan;
+  if (by_age_.size() <= kMostEvents) return plan;
+  const size_t count = std::min(by_age_.size() - kMostEvents, 7 * kEventDeleteBatch);
+  for (const auto& [age, event] : by_age_) {
+    if (plan.writes.size() == count + kEventDeleteBatch) break;
     plan.writes.push_back(client::Write::Delete(*event));
   }
   return plan;

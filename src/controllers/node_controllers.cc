@@ -8,6 +8,7 @@
 #include "controllers/controllers.h"
 #include "controllers/event_ttl.h"
 #include "controllers/pod_gc.h"
+#include "controllers/pods_on_nodes.h"
 
 namespace skiff::controllers {
 namespace {
@@ -72,19 +73,19 @@ NodeObserved ControllerManager::Observe(const api::ObjectPtr& object) {
     observed.tainted_since.push_back(since);
   }
   memory.taints = std::move(taints);
-  if (!NeedsPods(node, observed.silent_for)) return observed;
-  for (const auto& [key, pod] : informers_.Of<corev1::Pod>().objects()) {
-    if (pod->As<corev1::Pod>().spec().node_name() == node.metadata().name()) {
-      observed.pods.push_back(pod);
-    }
-  }
   return observed;
 }
 
 void ControllerManager::AddNodes() {
-  Runner* runner = Add("node-controller", [this](const std::string& key) -> Plan {
+  const auto pods = PodsOnNodes::Follow(informers_.Of<corev1::Pod>());
+  Runner* runner = Add("node-controller", [this, pods](const std::string& key) -> Plan {
     const api::ObjectPtr node = informers_.Of<corev1::Node>().Get(key);
-    return node == nullptr ? Plan() : ReconcileNode(Observe(node));
+    if (node == nullptr) return {};
+    NodeObserved observed = Observe(node);
+    if (NeedsPods(node->As<corev1::Node>(), observed.silent_for)) {
+      observed.pods = pods->On(node->meta().name());
+    }
+    return ReconcileNode(observed);
   });
   node_runner_ = runner;
   informers_.Of<corev1::Node>().AddHandler(
@@ -163,22 +164,25 @@ void ControllerManager::AddPodGc() {
                                  : missing_nodes_.emplace(node, observed.now).first->second;
     return ReconcilePodGc(observed);
   });
+  const auto pods = PodsOnNodes::Follow(informers_.Of<corev1::Pod>());
   informers_.Of<corev1::Node>().AddHandler(
-      [this, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+      [this, runner, pods](const api::ObjectPtr& before, const api::ObjectPtr& now) {
         if (now != nullptr) missing_nodes_.erase(now->meta().name());
         const bool given_up = IsOutOfService(now) && !IsOutOfService(before);
         if (!given_up && (now != nullptr || before == nullptr)) return;
         const std::string& name = (now != nullptr ? now : before)->meta().name();
-        for (const auto& [key, pod] : informers_.Of<corev1::Pod>().objects()) {
-          if (pod->As<corev1::Pod>().spec().node_name() == name) runner->Enqueue(key);
+        for (const api::ObjectPtr& pod : pods->On(name)) {
+          runner->Enqueue(client::Informer::KeyOf(*pod));
         }
       });
   informers_.Of<corev1::Pod>().AddHandler(
-      [this, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+      [this, runner, pods](const api::ObjectPtr& before, const api::ObjectPtr& now) {
         CountEnded(before, now);
         if (ended_pods_.size() > kMostEnded) runner->Enqueue(ended_pods_.begin()->second);
         if (now == nullptr) {
-          if (before != nullptr && !missing_nodes_.empty()) ForgetNode(*before);
+          if (before == nullptr) return;
+          const std::string& left = before->As<corev1::Pod>().spec().node_name();
+          if (missing_nodes_.contains(left) && pods->On(left).empty()) ForgetNode(*before);
           return;
         }
         const bool leaving = now->meta().has_deletion_timestamp();
@@ -207,20 +211,21 @@ void ControllerManager::CountEnded(const api::ObjectPtr& before, const api::Obje
 
 // With the last of its pods, nothing about a node that is not there is worth keeping.
 void ControllerManager::ForgetNode(const api::Object& pod) {
-  const std::string& node = pod.As<corev1::Pod>().spec().node_name();
-  if (!missing_nodes_.contains(node)) return;
-  const auto& pods = informers_.Of<corev1::Pod>().objects();
-  const bool last = std::none_of(pods.begin(), pods.end(), [&](const auto& other) {
-    return other.second->template As<corev1::Pod>().spec().node_name() == node;
-  });
-  if (last) missing_nodes_.erase(node);
+  missing_nodes_.erase(pod.As<corev1::Pod>().spec().node_name());
 }
 
 void ControllerManager::AddEvents() {
-  Runner* runner = Add("event-ttl", [this](const std::string& key) -> Plan {
-    const api::ObjectPtr event = informers_.Of<corev1::Event>().Get(key);
+  client::Informer& events = informers_.Of<corev1::Event>();
+  const auto limit = std::make_shared<EventLimit>();
+  Runner* runner = Add("event-ttl", [this, &events, limit](const std::string& key) -> Plan {
+    if (key == EventLimit::kKey) return limit->Reconcile();
+    const api::ObjectPtr event = events.Get(key);
     return event == nullptr ? Plan() : ReconcileEvent(event, executor_->clock().Now());
   });
+  events.AddHandler(
+      [&events, limit, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+        if (events.synced() && limit->Observe(before, now)) runner->Enqueue(EventLimit::kKey);
+      });
   OnOwn(api::ResourceOf<corev1::Event>(), runner);
 }
 
