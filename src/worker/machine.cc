@@ -124,7 +124,7 @@ absl::Status Machine::OpenRuntimes(int index, const node::NodeOptions& kubelet, 
   runtime::SandboxOptions sandbox;
   sandbox.instance = absl::StrFormat("%08x-%d", Fnv1a(options_.data_dir) & 0xffffffff, index);
   sandbox.loop = options_.kubelet_loop;
-  sandbox.pool = options_.pool;
+  sandbox.pool = &deleters_;
   sandbox.logger = Logger(options_.sink, kubelet.name);
   sandbox.state_dir = kubelet.state_dir + "/linux";
   sandbox.images = options_.images;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/cluster_network.h"
+#include "base/elastic_pool.h"
 #include "base/uv_executor.h"
 #include "network/dns/cluster_dns.h"
 #include "network/ingress/ingress_controller.h"
@@ -34,7 +35,6 @@ struct MachineOptions {
   // These outlive the machine.
   client::Client* client = nullptr;
   UvExecutor* kubelet_loop = nullptr;
-  WorkPool* pool = nullptr;
   runtime::ImageStore* images = nullptr;
   std::shared_ptr<LogSink> sink;
 };
@@ -80,6 +80,9 @@ class Machine {
   network::dns::ClusterDns dns_;
   std::unique_ptr<RootlessHost> rootless_;  // Null for root.
   std::unique_ptr<network::ingress::IngressController> ingress_;  // On the network's loop.
+  // Deletes the files of removed pods. A disk that discards freed blocks takes a millisecond for
+  // each directory, but works on many at once.
+  ElasticPool deleters_{16};
   std::vector<NodeParts> nodes_;
 };
 

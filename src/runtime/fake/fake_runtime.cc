@@ -1,9 +1,9 @@
 #include "runtime/fake/fake_runtime.h"
 
 #include <signal.h>
-#include <sys/stat.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 
 #include "absl/strings/ascii.h"
@@ -39,13 +39,12 @@ absl::Status NoPod(const std::string& uid) {
 // The log in the CRI format, as a real container's.
 void WriteLog(const PodSpec& pod, const ContainerSpec& container, absl::string_view output,
               absl::Time now) {
-  if (pod.log_dir.empty()) return;
+  if (pod.log_dir.empty() || output.empty()) return;
   const std::string dir = absl::StrCat(pod.log_dir, "/", container.name);
-  mkdir(pod.log_dir.c_str(), 0755);
-  mkdir(dir.c_str(), 0755);
+  std::error_code ignored;
+  std::filesystem::create_directories(dir, ignored);
   std::ofstream file(absl::StrCat(dir, "/", container.attempt, ".log"));
   const std::string stamp = absl::FormatTime("%Y-%m-%d%ET%H:%M:%E9SZ", now, absl::UTCTimeZone());
-  if (output.empty()) return;
   for (const absl::string_view line : absl::StrSplit(output, '\n')) {
     file << stamp << " stdout F " << std::string(line) << "\n";
   }

@@ -1,5 +1,6 @@
 #include "runtime/linux/cgroup.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -11,6 +12,7 @@
 #include <cmath>
 #include <filesystem>
 #include <fstream>
+#include <memory>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -53,6 +55,7 @@ bool Contains(const std::vector<std::string>& words, absl::string_view word) {
 }
 
 absl::Status MakeDirs(const std::string& path) {
+  if (mkdir(path.c_str(), 0777) == 0 || errno == EEXIST) return absl::OkStatus();
   std::error_code error;
   fs::create_directories(path, error);
   return error ? ErrnoStatus(error.value(), path) : absl::OkStatus();
@@ -225,6 +228,10 @@ std::vector<std::string> Cgroups::Paths(const std::string& group) const {
 // root. What is enabled is left alone: a write waits until the kernel has buried every group that
 // was removed below.
 absl::Status Cgroups::EnableControllers(const std::string& group) const {
+  if (std::none_of(std::begin(kControllers), std::end(kControllers),
+                   [this](const char* name) { return HasV2(name); })) {
+    return absl::OkStatus();
+  }
   std::string parent = v2_;
   const std::vector<std::string> parts = absl::StrSplit(group, '/');
   for (const std::string& part : parts) {
@@ -350,16 +357,29 @@ void AwaitEmpty(const std::string& path) {
   }
 }
 
-absl::Status RemoveGroups(const std::string& path) {
-  std::error_code error;
-  std::vector<std::string> all;
-  for (auto it = fs::recursive_directory_iterator(path, error);
-       !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
-    if (it->is_directory(error)) all.push_back(it->path());
+std::vector<std::string> ChildGroups(const std::string& path) {
+  std::vector<std::string> out;
+  const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(path.c_str()), closedir);
+  while (const dirent* entry = entries == nullptr ? nullptr : readdir(entries.get())) {
+    const absl::string_view name = entry->d_name;
+    if (entry->d_type == DT_DIR && name != "." && name != "..") {
+      out.push_back(absl::StrCat(path, "/", name));
+    }
   }
-  std::sort(all.begin(), all.end(), std::greater<>());
-  all.push_back(path);
-  for (const std::string& dir : all) {
+  return out;
+}
+
+absl::Status RemoveGroups(const std::string& path) {
+  if (rmdir(path.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
+  // Only a group that cannot be removed at once is listed, since each has dozens of files.
+  std::vector<std::string> busy = {path};
+  for (size_t i = 0; i < busy.size(); ++i) {
+    for (std::string& child : ChildGroups(busy[i])) {
+      if (rmdir(child.c_str()) != 0) busy.push_back(std::move(child));
+    }
+  }
+  std::reverse(busy.begin(), busy.end());
+  for (const std::string& dir : busy) {
     // A group may be busy for a moment after its last process has gone.
     for (int tries = 0; rmdir(dir.c_str()) != 0 && errno != ENOENT; ++tries) {
       if (errno != EBUSY || tries == 500) return ErrnoStatus(errno, dir);

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
+#include "runtime/linux/mount_points.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/overlay.h"
 #include "runtime/rootless/launch.h"
@@ -250,7 +251,8 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   OpenMountSources(mounts, &script);
   if (Rootless()) OpenRootlessKernelMounts(container, launch.pids, mounts.size(), &script);
   SKIFF_RETURN_IF_ERROR(MakeUpperDirectory(place.dir));
-  SKIFF_RETURN_IF_ERROR(AddOverlay(image, place.dir, &script));
+  SKIFF_RETURN_IF_ERROR(
+      AddOverlay(image, MountPointLayer(place.mount_points_dir, mounts), place.dir, &script));
   script.Step({"pivot", place.dir});
   FillImageVolumes(mounts, &script);
   if (Rootless()) {

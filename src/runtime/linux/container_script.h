@@ -26,6 +26,7 @@ struct ContainerPlace {
   std::string dir;                    // Of this attempt: made, empty, absolute.
   std::string group;                  // Its v2 control group's directory,
   std::vector<std::string> v1_tasks;  // and the files by which it joins the others.
+  std::string mount_points_dir;       // For MountPointLayer; shared by the runtime's pods.
   std::vector<Cgroups::View> cgroup_views;
   bool host_network = false;
   SeccompFilters* filters = nullptr;

@@ -16,8 +16,10 @@ namespace skiff::runtime {
 
 // The options of a mount must fit one page, and commas and colons separate them. So the layers are
 // named by short symbolic links, relative to `dir`, whatever the data directory is called.
-absl::Status AddOverlay(const Image& image, const std::string& dir, Script* script) {
+absl::Status AddOverlay(const Image& image, const std::string& bottom_layer, const std::string& dir,
+                        Script* script) {
   std::vector<std::string> layers = VisibleLayers(image.layer_dirs);
+  if (!bottom_layer.empty()) layers.insert(layers.begin(), bottom_layer);
   if (!image.parents_dir.empty()) layers.push_back(image.parents_dir);
   std::vector<std::string> directories = {"upper", "work"};
   std::vector<std::string> lowers;

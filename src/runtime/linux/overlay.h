@@ -12,6 +12,8 @@
 namespace skiff::runtime {
 
 // Prepares the container's directory `dir`, and adds the steps that mount the image over it.
-absl::Status AddOverlay(const Image& image, const std::string& dir, Script* script);
+// `bottom_layer` lies below the image's layers, unless it is empty.
+absl::Status AddOverlay(const Image& image, const std::string& bottom_layer, const std::string& dir,
+                        Script* script);
 
 }  // namespace skiff::runtime

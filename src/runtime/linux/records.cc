@@ -28,6 +28,16 @@ absl::Status WriteRecord(const std::string& path, absl::string_view text) {
   return absl::OkStatus();
 }
 
+absl::Status WriteNewRecord(const std::string& path, absl::string_view text) {
+  const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!fd.valid() && errno == EEXIST) return WriteRecord(path, text);
+  if (!fd.valid() ||
+      write(fd.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
+    return ErrnoStatus(errno, path);
+  }
+  return absl::OkStatus();
+}
+
 // By read(2): a process may end between the opening of its file in /proc and the reading, which a
 // stream takes for an exception.
 std::string ReadRecord(const std::string& path) {

@@ -12,6 +12,8 @@ namespace skiff::runtime {
 
 // Written beside and renamed over.
 absl::Status WriteRecord(const std::string& path, absl::string_view text);
+// For a file of an attempt that has not started, which nobody reads yet: saves the rename.
+absl::Status WriteNewRecord(const std::string& path, absl::string_view text);
 // Empty if there is none.
 std::string ReadRecord(const std::string& path);
 // The last `most` bytes, of a file that a container writes to and may have made as large as it

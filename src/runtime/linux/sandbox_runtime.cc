@@ -43,6 +43,7 @@ constexpr absl::Duration kLongestOrder = absl::Seconds(30);
 constexpr int kStartErrorCode = 128;  // As container runtimes report it to Kubernetes.
 
 absl::Status MakeDirs(const std::string& path) {
+  if (mkdir(path.c_str(), 0777) == 0) return absl::OkStatus();
   std::error_code error;
   fs::create_directories(path, error);
   return error ? ErrnoStatus(error.value(), path) : absl::OkStatus();
@@ -388,6 +389,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   place.dir = absl::StrCat(dir, "/", leaf);
   place.group = cgroups_.V2(Group(pod_uid, leaf));
   place.v1_tasks = cgroups_.V1Tasks(Group(pod_uid, leaf));
+  place.mount_points_dir = options_.state_dir + ".mount-points";
   place.cgroup_views = cgroups_.Views();
   place.filters = &filters_;
   place.shim_version = ShimVersionOf(dir);
@@ -401,11 +403,11 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   }
   ContainerSpec spec = container;
   const std::string termination = absl::StrCat(place.dir, "/termination");
-  SKIFF_RETURN_IF_ERROR(WriteRecord(termination, ""));
+  SKIFF_RETURN_IF_ERROR(WriteNewRecord(termination, ""));
   chmod(termination.c_str(), 0666);
   const std::string log =
       absl::StrCat(pod.log_dir, "/", container.name, "/", container.attempt, ".log");
-  if (container.message_from_log) SKIFF_RETURN_IF_ERROR(WriteRecord(place.dir + "/log", log));
+  if (container.message_from_log) SKIFF_RETURN_IF_ERROR(WriteNewRecord(place.dir + "/log", log));
   if (!container.termination_message_path.empty()) {
     spec.mounts.push_back({termination, container.termination_message_path});
   }
@@ -422,12 +424,12 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
           "each other's processes: recreate the pod");
     }
   }
-  SKIFF_RETURN_IF_ERROR(WriteRecord(
+  SKIFF_RETURN_IF_ERROR(WriteNewRecord(
       place.dir + "/image", absl::StrCat(launch.image_id, "\n", container.image, "\n",
                                          FormatUser(launch.user), "\n", launch.stop_signal)));
-  SKIFF_RETURN_IF_ERROR(WriteRecord(place.dir + "/program", launch.program.bytes()));
+  SKIFF_RETURN_IF_ERROR(WriteNewRecord(place.dir + "/program", launch.program.bytes()));
   SKIFF_RETURN_IF_ERROR(
-      WriteRecord(absl::StrCat(dir, "/", leaf, ".script"), launch.script.bytes()));
+      WriteNewRecord(absl::StrCat(dir, "/", leaf, ".script"), launch.script.bytes()));
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,
       OrderHead(dir,

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/notification.h"
 #include "base/status.h"
+#include "runtime/linux/records.h"
 
 namespace skiff::runtime {
 
@@ -138,7 +139,7 @@ void SandboxRuntime::Watching::Add(const std::string& pod_uid, const std::string
     if (wd >= 0) state->pods[wd] = pod_uid;
     if (head_pid != 0) state->AddHead(uv->uv_loop(), pod_uid, head_pid);
     // What ended before the watch stood.
-    state->changed(pod_uid);
+    if (head_pid == 0 || !LatestAttempts(dir).empty()) state->changed(pod_uid);
   });
 }
 

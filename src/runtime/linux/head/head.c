@@ -45,6 +45,7 @@ struct container {
   char kill_file[512]; /* What is left of it when its first process ends; empty: nothing can be. */
   char ways[4];        /* As in start()'s WAYS. */
   int input;           /* Its terminal, or the end of its stdin that is written to; or -1. */
+  int mounts;          /* Its mount namespace, or -1. See record_exit(). */
   struct output output;
 };
 
@@ -101,6 +102,9 @@ static void record_exit(struct container* c, int status) {
   snprintf(path, sizeof path, "%s.%d.exit", c->name, c->attempt);
   snprintf(text, sizeof text, "%d %d %lld\n", code, signal, now_ns());
   write_record(path, text);
+  /* The last holder of a mount namespace waits while it is torn down. Had that been the container,
+   * its exit would have been reported later. */
+  if (c->mounts >= 0) close(c->mounts);
   c->pid = 0;
 }
 
@@ -266,6 +270,8 @@ static void start(char** args, char* answer, size_t size) {
   if (pid > 0) {
     take_over(c, ways);
     c->pid = pid;
+    snprintf(path, sizeof path, "/proc/%d/ns/mnt", pid);
+    c->mounts = open(path, O_RDONLY | O_CLOEXEC);
     snprintf(path, sizeof path, "%s.%d.run", c->name, c->attempt);
     snprintf(text, sizeof text, "%d %lld\n", pid, started);
     write_record(path, text);

@@ -329,6 +329,8 @@ static int copy_device(int from, const char* name) {
   }
   if (!rootless && (S_ISCHR(info.st_mode) || S_ISBLK(info.st_mode))) {
     if (mknod(path, info.st_mode, info.st_rdev) != 0) return fail(path);
+    /* Most nodes are root's, with a mode that the umask leaves alone. */
+    if (info.st_uid == 0 && info.st_gid == getegid() && (info.st_mode & 07022) == 0) return 0;
     if (chown(path, info.st_uid, info.st_gid) != 0) return fail(path);
     return chmod(path, info.st_mode & 07777) != 0 ? fail(path) : 0;
   }

@@ -1,12 +1,15 @@
-/* The pod's /dev/shm. The shim keeps the tmpfs as the root of an otherwise empty mount namespace,
- * so the host's mount table never shows it and it is freed when the shim exits. A detached mount
- * would be simpler, but kernels before 6.15 cannot clone one. */
+/* The pod's /dev/shm. The shim keeps the tmpfs as a detached mount, so the host's mount table never
+ * shows it and it is freed when the shim exits. Kernels before 6.15 cannot clone a detached mount;
+ * there it is the root of an otherwise empty mount namespace, which is slower to set up. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "head.h"
@@ -36,7 +39,32 @@ static int restore_context(const struct MountContext* saved) {
   return 0;
 }
 
+static int can_clone_detached_mounts(void) {
+  struct utsname system;
+  if (uname(&system) != 0) return 0;
+  char* rest;
+  long major = strtol(system.release, &rest, 10);
+  return major > 6 || (major == 6 && strtol(rest + 1, NULL, 10) >= 15);
+}
+
+static int create_detached_mount(void) {
+  int context = fsopen("tmpfs", FSOPEN_CLOEXEC);
+  if (context < 0) return -1;
+  int tree = -1;
+  if (fsconfig(context, FSCONFIG_SET_STRING, "source", "shm", 0) == 0 &&
+      fsconfig(context, FSCONFIG_SET_STRING, "mode", "1777", 0) == 0 &&
+      fsconfig(context, FSCONFIG_SET_STRING, "size", "64m", 0) == 0 &&
+      fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0) {
+    tree =
+        fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
+  }
+  close(context);
+  return tree;
+}
+
 int create_shared_memory(const char* dir) {
+  int detached = can_clone_detached_mounts() ? create_detached_mount() : -1;
+  if (detached >= 0) return detached;
   struct MountContext saved;
   if (save_context(&saved) != 0 || unshare(CLONE_NEWNS) != 0) return -1;
   int space = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
@@ -49,6 +77,10 @@ int create_shared_memory(const char* dir) {
 }
 
 int clone_shared_memory(int space) {
+  struct stat info;
+  if (fstat(space, &info) == 0 && S_ISDIR(info.st_mode)) {
+    return open_tree(space, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
+  }
   struct MountContext saved;
   if (save_context(&saved) != 0 || setns(space, CLONE_NEWNS) != 0) return -1;
   int tree = (int)syscall(SYS_open_tree, AT_FDCWD, "/", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
