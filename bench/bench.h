@@ -27,8 +27,13 @@ struct Options {
   int64_t keys = 100'000;  // store-size, api-list; the largest of store-growth.
   double seconds = 1;      // Of one load in one round.
   int rounds = 5;
+  std::vector<std::string> load_arguments;  // Passed on to cluster_load/main.py.
 };
 
+absl::StatusOr<Result> Versus(const Options& options);
+absl::StatusOr<Result> ScheduleScaling(const Options& options);
+absl::StatusOr<Result> LargeCluster(const Options& options);
+absl::StatusOr<Result> ShortJobs(const Options& options);
 absl::StatusOr<Result> Boot();
 absl::StatusOr<Result> EnvtestStart(const Options& options);
 absl::StatusOr<Result> JobLatency();

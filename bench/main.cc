@@ -20,6 +20,11 @@ absl::StatusOr<Result> Always(const Options&) {
   return kRun();
 }
 constexpr Bench kBenches[] = {
+    {"versus", "start, memory, API and scheduling at 5,000 nodes, beside Kubernetes", &Versus},
+    {"schedule-scaling", "pods created and bound a second at 15,000 nodes and 1,000",
+     &ScheduleScaling},
+    {"large-cluster", "time and memory for 50,000 simulated nodes and 150,000 pods", &LargeCluster},
+    {"short-jobs", "Jobs a second for a minute, and memory meanwhile", &ShortJobs},
     {"boot", "a cluster opened, ready, closed", &Always<&Boot>},
     {"envtest-start", "envtest's control plane started, beside kube-apiserver", &EnvtestStart},
     {"job-latency", "a Job created until it is Complete, beside crun", &Always<&JobLatency>},
@@ -98,6 +103,12 @@ void Print(const Bench& bench, const Result& result, bool json) {
 
 // Takes `word` and the value after it; whether it is an option at all.
 bool TakeOption(const char* word, const char* value, Options* options) {
+  const absl::string_view name = word;
+  const bool for_loads = name == "--nodes" || name == "--pods" || name == "--case";
+  if (for_loads || name == "--seconds") {
+    options->load_arguments.insert(options->load_arguments.end(), {word, value});
+  }
+  if (for_loads) return true;
   const bool known =
       std::strcmp(word, "--members") == 0   ? absl::SimpleAtoi(value, &options->members)
       : std::strcmp(word, "--keys") == 0    ? absl::SimpleAtoi(value, &options->keys)
@@ -145,6 +156,6 @@ int main(int argc, char** argv) {
     return 0;
   }
   std::cerr << "usage: skiff-bench --list | NAME [--json] [--members N] [--keys N] [--seconds S] "
-               "[--rounds N]\n";
+               "[--rounds N] [--nodes N] [--pods N] [--case NAME,...]\n";
   return 2;
 }
