@@ -134,6 +134,10 @@ void skiff_options_set_eviction_hard(skiff_options* options, const char* thresho
   if (options != nullptr) Set(options, &options->options.eviction_hard, thresholds, "");
 }
 
+void skiff_options_set_lightweight_nodes(skiff_options* options, int enabled) {
+  if (options != nullptr) options->options.lightweight_nodes = enabled != 0;
+}
+
 void skiff_options_set_registries(skiff_options* options, const char* path) {
   if (options != nullptr) Set(options, &options->options.registries, path, "");
 }

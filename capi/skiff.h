@@ -133,6 +133,11 @@ SKIFF_API void skiff_options_set_data_dir(skiff_options* options, const char* pa
 /* How many nodes run in this process, 0 to 1000; 0 is a control plane only. */
 SKIFF_API void skiff_options_set_nodes(skiff_options* options, int nodes);
 
+/* Nonzero allows up to 50,000 nodes, with the runtime "fake". They renew their Leases every 20
+ * seconds, record only Warning events, and do not report the end of their pods when the cluster
+ * closes. Off by default. */
+SKIFF_API void skiff_options_set_lightweight_nodes(skiff_options* options, int enabled);
+
 /* What runs pods that name no runtimeClassName: "linux" (containers from images),
  * "process" (programs of this machine, whatever image they name), "fake" (simulated;
  * needs nothing), or one of skiff_options_add_runtime. NULL: the default. Only pods with

@@ -143,6 +143,10 @@ struct ClusterOptions {
   // Without root, containers of the runtime `process` inherit PATH, HOME, VIRTUAL_ENV and a few
   // more variables of this process (docs/rootless.md). These are set in addition. Ignored for root.
   std::map<std::string, std::string> process_env;
+
+  // Allows up to 50,000 `nodes`, with the runtime fake. They renew their Leases every 20 seconds,
+  // record only Warning events, and do not report the end of their pods when the cluster closes.
+  bool lightweight_nodes = false;
 };
 
 // One series of a metric, for Cluster::PublishMetric.

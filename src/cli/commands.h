@@ -38,6 +38,7 @@ struct DevOptions {
   std::string devices;
   bool direct_routing = false;
   std::string eviction_hard;
+  bool lightweight_nodes = false;
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);

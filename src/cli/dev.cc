@@ -55,6 +55,7 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.eviction_hard = options.eviction_hard;
   out.encryption_key_file = options.encryption_key_file;
   out.audit = options.audit;
+  out.lightweight_nodes = options.lightweight_nodes;
   out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
   return out;
 }

@@ -124,6 +124,8 @@ void AddDatastoreOptions(CLI::App* command, skiff::DatastoreOptions* options) {
 
 void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   command->add_option("--nodes", options->nodes, "Nodes here; 0: the control plane only");
+  command->add_flag("--lightweight-nodes", options->lightweight_nodes,
+                    "With --runtime fake: allow up to 50000 nodes, which report less");
   command->add_option("--listen", options->listen,
                       "HOST:PORT of the API, with TLS; port 0 takes a free one; "
                       "http://127.0.0.1:PORT without TLS");

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "apiserver/audit/audit_log.h"
+#include "api/conditions.h"
 #include "apiserver/auth/role_authorizer.h"
 #include "apiserver/http/transport.h"
 #include "apiserver/metrics/collector.h"
@@ -92,6 +93,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
     nodes.count = options_.nodes;
     if (options_.member.has_value()) nodes.prefix = options_.member->name + "-";
     nodes.runtime = options_.runtime;
+    nodes.lightweight = options_.lightweight_nodes;
     nodes.home = home_->path();
     nodes.custom_runtimes = options_.extensions.runtimes;
     nodes.api_in_pods = api_in_pods_;
@@ -443,8 +445,18 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
     if (!first_member && paced_time_ == nullptr && datastore_ == nullptr) return absl::OkStatus();
     return objects_->Wait({"namespaces", "", "default"}, "create", absl::Seconds(30));
   }
+  // Unlike Objects::Wait, this does not encode the Node as JSON.
+  bool IsNodeReady(const std::string& name) {
+    if (control_plane_ == nullptr) return false;
+    const api::ObjectPtr node = control_plane_->store().snapshot()->Get(
+        store::Key(api::ResourceOf<corev1::Node>(), "", name));
+    if (node == nullptr) return false;
+    const auto* ready = api::FindCondition(node->As<corev1::Node>().status().conditions(), "Ready");
+    return ready != nullptr && ready->status() == "True";
+  }
   absl::Status AwaitReadyNodes() {
     for (const std::string& name : nodes_->names()) {
+      if (options_.lightweight_nodes && IsNodeReady(name)) continue;
       for (const char* condition :
            {"create", "condition=Ready", "jsonpath={.status.addresses[0].type}=InternalIP"}) {
         SKIFF_RETURN_IF_ERROR(objects_->Wait({"nodes", "", name}, condition, absl::Seconds(30)));

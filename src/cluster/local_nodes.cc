@@ -20,8 +20,14 @@ namespace {
 
 // Of simulated pods, which no machine's links know.
 std::string SimulatedSubnet(int index) {
-  return absl::StrFormat("10.%d.%d.0/24", 128 + index / 256, index % 256);
+  return absl::StrFormat("10.%d.%d.0/24", (128 + index / 256) % 256, index % 256);
 }
+
+// The actions of a lightweight node take less time than a change of threads.
+class InlineWorkPool final : public WorkPool {
+ public:
+  void Run(Executor::Task work) override { std::move(work)(); }
+};
 
 int64_t MachineMemory() {
   return static_cast<int64_t>(sysconf(_SC_PHYS_PAGES)) * sysconf(_SC_PAGESIZE);
@@ -107,6 +113,7 @@ node::NodeOptions LocalNodes::Describe(int index) const {
     node.host_ip = options_.reached_at;
   }
   if (index == 0) node.devices = devices_;
+  node.lightweight = options_.lightweight;
   node.labels = options_.labels;
   node.annotations = options_.annotations;
   node.state_dir = absl::StrCat(options_.home, "/nodes/", node.name);
@@ -162,7 +169,6 @@ absl::Status LocalNodes::OpenMachine() {
   machine.process_env = options_.process_env;
   machine.client = client_;
   machine.kubelet_loop = loop_->uv();
-  machine.pool = loops_->pool();
   machine.images = images_.get();
   machine.sink = sink_;
   machine_ = std::make_unique<worker::Machine>(std::move(machine));
@@ -181,11 +187,13 @@ void LocalNodes::StartNode(One* one, node::NodeOptions options) {
   }
   const Logger logger(sink_, one->name);
   client::Client* client = one->client.get();
+  static WorkPool* const kInline = new InlineWorkPool();
+  WorkPool* const pool = options_.lightweight ? kInline : loops_->pool();
   auto node = loop_->uv() != nullptr
-                  ? std::make_unique<node::Node>(std::move(options), client, loop_->uv(),
-                                                 loops_->pool(), logger, metrics_)
-                  : std::make_unique<node::Node>(std::move(options), client, loop_.get(),
-                                                 loops_->pool(), logger, metrics_);
+                  ? std::make_unique<node::Node>(std::move(options), client, loop_->uv(), pool,
+                                                 logger, metrics_)
+                  : std::make_unique<node::Node>(std::move(options), client, loop_.get(), pool,
+                                                 logger, metrics_);
   node->Start();
   MutexLock lock(&mutex_);
   one->node = std::move(node);
@@ -195,13 +203,33 @@ LocalNodes::LocalNodes() = default;
 
 LocalNodes::~LocalNodes() { Stop(/*remove_pods=*/false).IgnoreError(); }
 
+// Stopping them in turn would wait for the loop once for each node.
+void LocalNodes::HaltAll() {
+  RunOnLoop(loop_.get(), [this] {
+    for (One& one : nodes_) {
+      if (one.node != nullptr) one.node->Halt();
+    }
+  });
+  for (bool busy = true; std::exchange(busy, false);) {
+    RunOnLoop(loop_.get(), [&] {
+      busy = std::any_of(nodes_.begin(), nodes_.end(), [](const One& one) {
+        return one.node != nullptr && one.node->HasActions();
+      });
+    });
+  }
+}
+
 absl::Status LocalNodes::Stop(bool remove_pods) {
   if (std::exchange(stopped_, true)) return absl::OkStatus();
   absl::Status result;
   // In virtual time nothing would come to an end; simulated pods go with their runtime.
   const bool end_pods = remove_pods && loop_->uv() != nullptr;
-  for (One& one : nodes_) {
-    if (one.node != nullptr) result.Update(one.node->Stop(end_pods));
+  if (options_.lightweight) {
+    HaltAll();
+  } else {
+    for (One& one : nodes_) {
+      if (one.node != nullptr) result.Update(one.node->Stop(end_pods));
+    }
   }
   if (machine_ != nullptr) result.Update(machine_->Stop(remove_pods));
   loop_->Stop();

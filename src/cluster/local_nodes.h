@@ -41,7 +41,8 @@ struct LocalNodesOptions {
   // Called when Start fails, while the loops on which the client answers still exist.
   std::function<void()> on_failure;
   RuntimeKind runtime = RuntimeKind::kLinux;
-  std::string home;  // Of the whole cluster.
+  bool lightweight = false;  // As ClusterOptions::lightweight_nodes.
+  std::string home;          // Of the whole cluster.
   // What each node has; 0: what the machine has.
   int64_t cpu_millis = 0;
   int64_t memory_bytes = 0;
@@ -136,6 +137,7 @@ class LocalNodes final : public client::NodeDirectory {
   LocalNodes();
   absl::Status Add(int index);
   absl::Status OpenMachine();
+  void HaltAll();
   node::NodeOptions Describe(int index) const;
   void StartNode(One* one, node::NodeOptions options);
   absl::StatusOr<One*> Named(const std::string& name);

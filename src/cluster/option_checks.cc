@@ -49,6 +49,20 @@ absl::Status CheckAudit(const AuditOptions& audit) {
       "option audit: the size must not be negative, and 1 to 1000 backups must be kept");
 }
 
+absl::Status CheckNodeCount(const ClusterOptions& options) {
+  const bool light = options.lightweight_nodes;
+  if (light && (options.runtime != RuntimeKind::kFake || !options.extensions.runtimes.empty())) {
+    return absl::InvalidArgumentError(
+        "option lightweight_nodes: such nodes only simulate pods; choose the runtime fake, without "
+        "runtimes of your own");
+  }
+  const int most = light ? 50'000 : 1000;
+  if (options.nodes >= 0 && options.nodes <= most) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "option nodes: ", options.nodes, " is not from 0 to ", most,
+      light || options.nodes < 0 ? "" : "; lightweight_nodes allows 50000 simulated ones"));
+}
+
 }  // namespace
 
 absl::Status CheckOptions(const ClusterOptions& options) {
@@ -59,10 +73,7 @@ absl::Status CheckOptions(const ClusterOptions& options) {
     return absl::InvalidArgumentError(
         "option datastore: it needs a data directory and a real clock");
   }
-  if (options.nodes < 0 || options.nodes > 1000) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("option nodes: ", options.nodes, " is not from 0 to 1000"));
-  }
+  SKIFF_RETURN_IF_ERROR(CheckNodeCount(options));
   const bool real =
       options.runtime == RuntimeKind::kLinux || options.runtime == RuntimeKind::kProcess;
   if (options.nodes > 0 && options.runtime == RuntimeKind::kLinux && geteuid() != 0) {

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <deque>
+#include <filesystem>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -22,6 +23,13 @@ namespace {
 constexpr size_t kChunk = 64 << 10;
 // So much may be on its way to the reader.
 constexpr size_t kMostOnTheWay = 1 << 20;
+
+// A simulated container without output has no log file, but a follower needs one to watch.
+void CreateMissingLog(const std::string& path) {
+  std::error_code ignored;
+  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
+  const UniqueFd created(open(path.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0644));
+}
 
 // Reads a container's log as it grows. Lives on the node's loop.
 class Follower : public std::enable_shared_from_this<Follower> {
@@ -292,6 +300,7 @@ void Node::StreamLogs(
     const std::string path = absl::StrCat(PlacesOf(object->meta().uid(), *pod).log_dir, "/",
                                           options.container, "/", attempt, ".log");
     const bool ended = options.previous || state->phase != runtime::ContainerPhase::kRunning;
+    if (options.follow && pod->runtime->name() == "fake") CreateMissingLog(path);
     auto follower =
         std::make_shared<Follower>(loop_, uv_loop_, path, options, reply_on, std::move(sink));
     answer(std::make_unique<FollowerHandle>(loop_, follower));

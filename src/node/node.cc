@@ -377,12 +377,14 @@ void Node::CountedPool::Run(Executor::Task work) {
 
 // Carries out one step for the pod on the pool, reads its state after it, and looks what is next.
 void Node::RunAction(const std::string& uid, std::function<absl::Status()> work,
-                     std::function<void(absl::Status)> then) {
+                     std::function<void(absl::Status)> then, bool tears_down) {
   const PodPtr pod = Find(uid);
   pod->busy = true;
   // A network file system or a large volume may block for long, which must not delay other pods.
+  // Neither must a teardown, which waits for RCU grace periods and for the disk.
   const bool own_thread =
-      pod->object != nullptr && HasStorageVolumes(pod->object->As<corev1::Pod>().spec());
+      (tears_down && pod->runtime->name() != "fake") ||
+      (pod->object != nullptr && HasStorageVolumes(pod->object->As<corev1::Pod>().spec()));
   CountedPool& pool = own_thread ? hooks_pool_ : pool_;
   pool.Run([this, alive = alive_, loop = loop_, uid, runtime = pod->runtime, work = std::move(work),
             then = std::move(then)] {
@@ -420,7 +422,7 @@ void Node::Pause(const std::string& uid, absl::Duration time) {
 
 void Node::Say(const Pod& pod, absl::string_view type, absl::string_view reason,
                const std::string& message, const std::string& container) {
-  if (pod.object == nullptr) return;
+  if (pod.object == nullptr || (options_.lightweight && type == "Normal")) return;
   std::string path;
   if (!container.empty()) {
     const corev1::PodSpec& spec = pod.object->As<corev1::Pod>().spec();
@@ -631,6 +633,22 @@ void Node::WriteStatus(const std::string& uid) {
       });
 }
 
+void Node::Halt() {
+  running_ = false;
+  if (lease_timer_ != 0) loop_->Cancel(lease_timer_);
+  lease_timer_ = 0;
+  pods_informer_.Stop();
+  node_informer_.Stop();
+  if (volume_deleter_ != nullptr) volume_deleter_->OnNode(nullptr);
+  followed_.clear();
+  for (auto& [uid, pod] : pods_) {
+    if (pod->wake != 0) loop_->Cancel(pod->wake);
+    pod->wake = 0;
+    pod->probers.clear();
+    pod->pulls.clear();
+  }
+}
+
 absl::Status Node::Stop(bool remove_pods) {
   Notification halted;
   Notification done;
@@ -641,18 +659,8 @@ absl::Status Node::Stop(bool remove_pods) {
   };
   std::vector<InHook> in_hooks;
   loop_->Post([&] {
-    running_ = false;
-    if (lease_timer_ != 0) loop_->Cancel(lease_timer_);
-    lease_timer_ = 0;
-    pods_informer_.Stop();
-    node_informer_.Stop();
-    if (volume_deleter_ != nullptr) volume_deleter_->OnNode(nullptr);
-    followed_.clear();
+    Halt();
     for (auto& [uid, pod] : pods_) {
-      if (pod->wake != 0) loop_->Cancel(pod->wake);
-      pod->wake = 0;
-      pod->probers.clear();
-      pod->pulls.clear();
       for (const std::string& name : pod->memory.post_start) {
         in_hooks.push_back({pod->runtime, uid, name});
       }

@@ -59,6 +59,8 @@ struct NodeOptions {
   int64_t memory_bytes = 0;
   int64_t disk_bytes = 0;
   int64_t max_pods = 110;
+  // One of very many simulated nodes: renews its Lease less often and records only warnings.
+  bool lightweight = false;
   std::map<std::string, runtime::Runtime*> runtimes;  // By the handler of a RuntimeClass.
   std::string default_runtime = "linux";
   // By the runtime whose pods have addresses of their own.
@@ -96,6 +98,10 @@ class Node final : public client::NodeApi {
   // Ends; with `remove_pods`, stops and removes every pod of this machine first (SIGTERM, and after
   // at most 5 seconds SIGKILL). Blocks.
   absl::Status Stop(bool remove_pods);
+  // Stop without waiting, for many nodes at once: call Halt, then wait until HasActions is false.
+  // Pods stay as they are. On the loop.
+  void Halt();
+  bool HasActions() const { return actions_ > 0; }
 
   // Nothing is left to do now: its views are complete, no action and no write is under way. On the
   // loop.
@@ -224,7 +230,7 @@ class Node final : public client::NodeApi {
   void Stopping(const std::string& uid, const std::string& name, int64_t grace_seconds,
                 const std::string& why);
   void RunAction(const std::string& uid, std::function<absl::Status()> work,
-                 std::function<void(absl::Status)> then);
+                 std::function<void(absl::Status)> then, bool tears_down = false);
   void Pause(const std::string& uid, absl::Duration time);
   void CountEnds(Pod& pod);
   void UpdateProbers(const std::string& uid, Pod& pod);

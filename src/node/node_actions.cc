@@ -196,7 +196,8 @@ void Node::Release(const std::string& uid) {
         logger_.Error("cannot give up the sandbox of pod %s: %s", uid, status.message());
         Find(uid)->memory.released = false;
         Pause(uid, kRemoveRetry);
-      });
+      },
+      /*tears_down=*/true);
 }
 
 void Node::Remove(const std::string& uid) {
@@ -214,7 +215,8 @@ void Node::Remove(const std::string& uid) {
         if (status.ok()) return;
         logger_.Error("cannot remove pod %s: %s", uid, status.message());
         Pause(uid, kRemoveRetry);
-      });
+      },
+      /*tears_down=*/!Find(uid)->memory.released);
 }
 
 // Only once its object is gone: until then the API says that the address is this pod's.
@@ -227,7 +229,8 @@ void Node::GiveBackAddress(const std::string& uid) {
         if (status.ok()) return;
         logger_.Error("cannot take back the address of pod %s: %s", uid, status.message());
         Pause(uid, kRemoveRetry);
-      });
+      },
+      /*tears_down=*/!Find(uid)->memory.released);
 }
 
 void Node::StartSandbox(const std::string& uid) {
@@ -242,8 +245,10 @@ void Node::StartSandbox(const std::string& uid) {
       [this, runtime, spec, network, address, volumes_dir = PlacesOf(uid, *pod).volumes_dir,
        resize = pod->memory.resize]() -> absl::Status {
         std::error_code error;
-        std::filesystem::create_directories(options_.state_dir + "/volumes", error);
-        std::filesystem::create_directories(options_.state_dir + "/logs", error);
+        if (!volumes_dir.empty()) {
+          std::filesystem::create_directories(options_.state_dir + "/volumes", error);
+          std::filesystem::create_directories(options_.state_dir + "/logs", error);
+        }
         SKIFF_RETURN_IF_ERROR(KeepResizeRecord(volumes_dir, resize));
         SKIFF_ASSIGN_OR_RETURN(const runtime::PodState state, runtime->StartPod(spec));
         if (network == nullptr) return absl::OkStatus();

@@ -206,7 +206,7 @@ void Node::RenewLease() {
   // Who did not hear from it may have called it dead; it lives.
   const api::ObjectPtr known = node_informer_.Get("/" + options_.name);
   if (known != nullptr && !IsReady(known->As<corev1::Node>())) ReportNode(known);
-  RenewLeaseAfter(kRenewEvery);
+  RenewLeaseAfter(options_.lightweight ? 2 * kRenewEvery : kRenewEvery);
   RotateLogs();  // With it, so that an idle node wakes up once.
   MeasureDisks();
   CollectImages();

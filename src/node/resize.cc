@@ -144,7 +144,9 @@ absl::Status KeepResizeRecord(const std::string& volumes_dir, const ResizeMemory
   for (const auto& [name, attempt] : resize.ended) {
     files["ended/" + name] = {absl::StrCat(attempt), 0600};
   }
-  if (mkdir(volumes_dir.c_str(), 0700) != 0 && errno != EEXIST) {
+  if (mkdir(volumes_dir.c_str(), 0700) == 0) {
+    if (files.empty()) return absl::OkStatus();  // A new pod has no earlier record to replace.
+  } else if (errno != EEXIST) {
     return ErrnoStatus(errno, volumes_dir);
   }
   return PublishFiles(volumes_dir + kResizeRecord, files, std::nullopt);

@@ -9,6 +9,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <set>
@@ -213,11 +214,31 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
   return rename(whole.c_str(), dir.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, dir);
 }
 
+// A `process` container of root gets the ServiceAccount volume only on a path that the host has.
+bool IsUnmountableTokenVolume(const Context& in, const corev1::Volume& volume) {
+  if (!in.places.on_host || geteuid() != 0 ||
+      !absl::StartsWith(volume.name(), "kube-api-access-")) {
+    return false;
+  }
+  const auto cannot_mount = [&volume](const corev1::Container& container) {
+    const auto& mounts = container.volume_mounts();
+    return std::all_of(mounts.begin(), mounts.end(), [&volume](const corev1::VolumeMount& mount) {
+      return mount.name() != volume.name() ||
+             (mount.sub_path().empty() && mount.sub_path_expr().empty() &&
+              access(mount.mount_path().c_str(), F_OK) != 0);
+    });
+  };
+  const corev1::PodSpec& spec = in.pod.spec();
+  return spec.ephemeral_containers().empty() &&
+         std::all_of(spec.init_containers().begin(), spec.init_containers().end(), cannot_mount) &&
+         std::all_of(spec.containers().begin(), spec.containers().end(), cannot_mount);
+}
+
 absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& volume) {
   const corev1::VolumeSource& source = volume.volume_source();
   const std::string dir = absl::StrCat(in.places.volumes_dir, "/", volume.name());
   if (IsStorageVolume(volume)) return SetUpStorageVolume(in.pod, volume, in.places, in.references);
-  if (in.places.volumes_dir.empty()) {
+  if (in.places.volumes_dir.empty() || IsUnmountableTokenVolume(in, volume)) {
     SKIFF_RETURN_IF_ERROR(FilesOf(in, volume).status());
     return dir;
   }

@@ -70,6 +70,7 @@ _FUNCTIONS = {
     "skiff_options_set_audit": (None, _V, _S, _S, ctypes.c_int, ctypes.c_int),
     "skiff_options_set_process_env": (None, _V, _S, _S),
     "skiff_options_set_direct_routing": (None, _V, ctypes.c_int),
+    "skiff_options_set_lightweight_nodes": (None, _V, ctypes.c_int),
     "skiff_options_set_verbosity": (None, _V, _I),
     "skiff_options_free": (None, _PV),
     "skiff_cluster_open": (_I, _V, _PV, _PV),

@@ -83,6 +83,7 @@ class Cluster(Members, Embedded):
     devices: a YAML file of extended resources and their device files, which the first node offers.
     eviction_hard: node-pressure thresholds, as in "memory.available<100Mi"; None: no eviction.
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
+    lightweight_nodes: with "fake", allows up to 50,000 nodes, which record only Warning events.
 
     datastore: keeps the objects in etcd; needs a data_dir.  encryption_key_file: the keys that
     encrypt Secrets at rest.  audit: the policy and the file of an audit log.
@@ -109,7 +110,8 @@ class Cluster(Members, Embedded):
                  scheduling_strategy: str | None = None, eviction_hard: str | None = None,
                  datastore: Datastore | None = None,
                  encryption_key_file: str | os.PathLike[str] | None = None,
-                 audit: Audit | None = None):
+                 audit: Audit | None = None,
+                 lightweight_nodes: bool = False):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -143,6 +145,7 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_eviction_hard(options, _text(eviction_hard))
             for name, value in _virtual_environment().items():
                 lib.skiff_options_set_process_env(options, name.encode(), os.fsencode(value))
+            lib.skiff_options_set_lightweight_nodes(options, int(lightweight_nodes))
             set_member(options, member)
             set_server_options(options, datastore, encryption_key_file, audit)
             set_options(options, clock, seed, permute_order, controllers_off, members)
