@@ -78,7 +78,7 @@ class Machine {
   const MachineOptions options_;
   UvExecutor network_loop_{"skiff-network"};
   network::dns::ClusterDns dns_;
-  std::unique_ptr<RootlessHost> rootless_;  // Null for root.
+  std::unique_ptr<RootlessHost> rootless_;                        // Null for root.
   std::unique_ptr<network::ingress::IngressController> ingress_;  // On the network's loop.
   // Deletes the files of removed pods. A disk that discards freed blocks takes a millisecond for
   // each directory, but works on many at once.

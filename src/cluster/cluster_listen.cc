@@ -1,0 +1,93 @@
+// Opens the API of a LocalCluster to HTTP clients, pods and workers.
+#include "cluster/local_cluster.h"
+
+namespace skiff::cluster {
+
+// The host at which other members, or else clients, reach this process.
+std::string LocalCluster::ReachedAt() const {
+  if (!identity_ && options_.listen.empty()) return "";
+  const auto address = ParseListen(identity_ ? identity_->address : options_.listen);
+  return address.ok() ? address->host : "";
+}
+
+// `bound` is the "HOST:PORT" that http::Bind has returned for `where`.
+void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& bound) {
+  if (where.in_the_clear || control_plane_ == nullptr) return;
+  worker_routes_ = std::make_unique<WorkerRoutes>(
+      WorkerRoutesOptions{authority_,
+                          {{client::kNetworkSetting, network_.Encode()}},
+                          control_plane_.get(),
+                          nodes_->images()});
+  api_threads_->SetWorkerRoutes(worker_routes_.get());
+  if (!identity_) return;
+  const bool everywhere = where.host == "0.0.0.0" || where.host == "::";
+  const std::string& host = everywhere ? identity_->address : bound;
+  PublishServerAddress(Served(), front_.get(), identity_->name,
+                       host.substr(0, host.rfind(':')) + bound.substr(bound.rfind(':')));
+}
+
+absl::Status LocalCluster::Listen() {
+  if (options_.listen.empty()) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(const ListenAddress where, ParseListen(options_.listen));
+  SKIFF_ASSIGN_OR_RETURN(const std::optional<TlsContext> tls, ApiTls(where));
+  SKIFF_ASSIGN_OR_RETURN(access_, ApiAccess());
+  auto bound = apiserver::http::Bind(where.address);
+  if (absl::IsAlreadyExists(bound.status())) {  // As bind(2) has it: no object is meant.
+    return absl::FailedPreconditionError(bound.status().message());
+  }
+  SKIFF_RETURN_IF_ERROR(bound.status());
+  url_ = absl::StrCat(tls ? "https://" : "http://", bound->address);
+  SKIFF_ASSIGN_OR_RETURN(apiserver::FrontProxy front_proxy,
+                         MakeFrontProxy(authority_, SystemClock().Now()));
+  collector_->SetFrontProxy(std::make_shared<const apiserver::FrontProxy>(front_proxy));
+  api_threads_ = std::make_unique<ApiThreads>(
+      tls, access_, std::make_shared<const apiserver::FrontProxy>(std::move(front_proxy)),
+      AllNodes(), &metrics_);
+  AcceptWorkers(where, bound->address);
+  SKIFF_RETURN_IF_ERROR(api_threads_->ListenOn(std::move(bound->socket)));
+  SKIFF_ASSIGN_OR_RETURN(std::vector<UniqueFd> in_pods, nodes_->BindApi());
+  for (UniqueFd& inside : in_pods) {
+    SKIFF_RETURN_IF_ERROR(api_threads_->ListenOn(std::move(inside)));
+  }
+  if (group_ == nullptr) {
+    ServeBy(0, bound->address, control_plane_.get());
+  } else {
+    group_->Run([&] {
+      group_->OnReach([this, address = bound->address](int member, apiserver::Server* server) {
+        ServeBy(member, address, server == nullptr ? nullptr : group_->plane(member));
+      });
+    });
+  }
+  return absl::OkStatus();
+}
+
+void LocalCluster::ServeBy(int member, const std::string& address, ControlPlane* plane) {
+  api_threads_->Serve(member, address, plane == nullptr ? nullptr : &plane->server(),
+                      [plane] { return plane->leads(); });
+}
+
+// None: it speaks in the clear.
+absl::StatusOr<std::optional<TlsContext>> LocalCluster::ApiTls(const ListenAddress& where) {
+  if (where.in_the_clear) return std::nullopt;
+  SKIFF_ASSIGN_OR_RETURN(
+      certificates_, MakeApiCertificates(authority_, where.host, SystemClock().Now(), network_));
+  TlsOptions options;
+  options.identity = overrides_.serving.value_or(certificates_->server);
+  options.authorities_pem = certificates_->authority_pem + overrides_.client_ca_pem;
+  options.peer = TlsOptions::Peer::kOptional;
+  options.allow_1_2 = true;
+  options.protocols = {apiserver::http::kHttp2, apiserver::http::kHttp1};
+  return TlsContext::Make(options);
+}
+
+absl::StatusOr<std::shared_ptr<const apiserver::http::Access>> LocalCluster::ApiAccess() {
+  auto access = std::make_shared<apiserver::http::Access>();
+  access->authorizer = authorizer_;
+  access->audit_log = audit_log_;
+  if (!options_.token_auth_file.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(access->authenticator, ReadTokens(options_.token_auth_file));
+  }
+  return access;
+}
+
+}  // namespace skiff::cluster

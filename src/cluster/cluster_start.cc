@@ -1,0 +1,342 @@
+// Assembles the control plane and the nodes of a LocalCluster.
+#include "cluster/local_cluster.h"
+
+namespace skiff::cluster {
+
+absl::Status LocalCluster::Start() {
+  SKIFF_RETURN_IF_ERROR(CheckOptions(options_));
+  const auto armed = std::make_shared<std::atomic<bool>>(false);
+  SKIFF_ASSIGN_OR_RETURN(apiserver::AdmissionPlugins hooks,
+                         HostedAdmission(options_.extensions.admission, armed));
+  SKIFF_RETURN_IF_ERROR(OpenFiles());
+  SKIFF_RETURN_IF_ERROR(MakeLoops());
+  SKIFF_RETURN_IF_ERROR(OpenControlPlane(apiserver::DefaultAdmission(std::move(hooks))));
+  MakeDrivenClient();
+  objects_ = std::make_unique<Objects>(client(), front_.get());
+  SKIFF_RETURN_IF_ERROR(AwaitBootstrap());
+  if (overrides_.bare) SKIFF_RETURN_IF_ERROR(RemoveSkiffObjects(*objects_));
+  SKIFF_RETURN_IF_ERROR(MakeRuntimeClasses(options_.extensions.runtimes, objects_.get()));
+  *armed = true;
+  SKIFF_RETURN_IF_ERROR(MakeControllers());
+  LocalNodesOptions nodes;
+  nodes.count = options_.nodes;
+  if (options_.member.has_value()) nodes.prefix = options_.member->name + "-";
+  nodes.runtime = options_.runtime;
+  nodes.lightweight = options_.lightweight_nodes;
+  nodes.home = home_->path();
+  nodes.custom_runtimes = options_.extensions.runtimes;
+  nodes.api_in_pods = api_in_pods_;
+  nodes.registries_file = options_.registries;
+  nodes.devices_file = options_.devices;
+  nodes.direct_routing = options_.direct_routing;
+  nodes.eviction_hard = options_.eviction_hard;
+  nodes.process_env = options_.process_env;
+  nodes.network = network_;
+  nodes.reached_at = ReachedAt();
+  if (virtual_time_ != nullptr) {
+    nodes.cpu_millis = 4000;
+    nodes.memory_bytes = int64_t{8} << 30;
+    nodes.disk_bytes = int64_t{100} << 30;
+  }
+  SKIFF_RETURN_IF_ERROR(StartNodes(std::move(nodes)));
+  collector_->SetNodes(AllNodes());
+  MakeHarness();
+  SKIFF_RETURN_IF_ERROR(Listen());
+  const bool settles = group_ != nullptr && virtual_time_ != nullptr;
+  if (settles) {
+    StartControllers();  // They settle, too.
+    SKIFF_RETURN_IF_ERROR(harness_->Settle(kMembersMeet));
+    SKIFF_RETURN_IF_ERROR(AwaitNodes());
+  }
+  // A member without a quorum stays up, since the other members need it to form one.
+  const absl::Status ready = AwaitReadyNodes();
+  if (!options_.member.has_value() || !absl::IsUnavailable(ready)) SKIFF_RETURN_IF_ERROR(ready);
+  if (!settles) StartControllers();
+  return absl::OkStatus();
+}
+
+absl::Status LocalCluster::WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) {
+  return Inside([&] {
+    return call({options_, *objects_, client(), AllNodes(), front_.get(), streams_});
+  });
+}
+
+absl::Status LocalCluster::OpenFiles() {
+  SKIFF_ASSIGN_OR_RETURN(keys_, store::SecretKeys::Load(options_.encryption_key_file));
+  if (const AuditOptions& audit = options_.audit; !audit.log_path.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(audit_log_, apiserver::AuditLog::Open(
+                                           {audit.policy_file, audit.log_path,
+                                            int64_t{audit.max_megabytes} << 20, audit.max_backups},
+                                           Logger(sink_, "audit")));
+  }
+  SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
+  data_dir_ = home_->path();
+  if (options_.datastore.endpoints.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
+    return absl::OkStatus();
+  }
+  SKIFF_ASSIGN_OR_RETURN(datastore_, Datastore::Join(options_, home_->path(), keys_));
+  network_ = datastore_->network();
+  identity_ = datastore_->identity();
+  return absl::OkStatus();
+}
+
+absl::Status LocalCluster::OpenControlPlane(apiserver::AdmissionPlugins plugins) {
+  if (options_.members > 1) {
+    VirtualTime* const time = virtual_time_ != nullptr ? virtual_time_ : paced_time_.get();
+    MemberGroupOptions group;
+    group.count = options_.members;
+    group.controllers_off = options_.controllers_off;
+    group.network = network_;
+    SKIFF_ASSIGN_OR_RETURN(group.scheduling, MakeSchedulerOptions(options_));
+    group.metrics_collector = collector_.get();
+    group.plugins = std::move(plugins);
+    SKIFF_ASSIGN_OR_RETURN(group.tokens, MakeTokens());
+    SKIFF_ASSIGN_OR_RETURN(group_, MemberGroup::Open(std::move(group), time, sink_, &metrics_));
+    members_ = std::make_unique<cluster::Members>(group_.get(), time, keys_);
+    return absl::OkStatus();
+  }
+  ControlPlaneOptions plane;
+  plane.keys = keys_;
+  if (datastore_ != nullptr) {
+    plane.open_store = [this](Loop* loop) {
+      return datastore_->OpenStore(loop, keys_, Logger(sink_, "store"), &metrics_);
+    };
+  } else if (!options_.data_dir.empty()) {
+    plane.store_dir = StoreOf(home_->path());
+    SKIFF_RETURN_IF_ERROR(CheckDirectory(home_->path(), options_.member.has_value()));
+  }
+  plane.faults = &faults_;
+  SKIFF_RETURN_IF_ERROR(Meet(&plane));
+  plane.controllers_off = options_.controllers_off;
+  plane.network = network_;
+  SKIFF_ASSIGN_OR_RETURN(plane.scheduling, MakeSchedulerOptions(options_));
+  plane.metrics_collector = collector_.get();
+  plane.scheduler = overrides_.scheduler;
+  plane.furnishes_namespaces = !overrides_.bare;
+  std::erase_if(plugins,
+                [&](const auto& one) { return overrides_.admission_off.contains(one.name); });
+  plane.plugins = std::move(plugins);
+  SKIFF_ASSIGN_OR_RETURN(plane.tokens, MakeTokens());
+  if (!authority_.key_pem.empty()) {
+    plane.sign_for_client = [authority = authority_](absl::string_view request_pem,
+                                                     const ClientValidity& validity) {
+      return SignClientRequest(authority, request_pem, validity);
+    };
+  }
+  SKIFF_ASSIGN_OR_RETURN(control_plane_,
+                         ControlPlane::Open(std::move(plane), loops_.get(), sink_, &metrics_));
+  control_plane_->server().SetAuthorizer(control_plane_->server().WithRoles(authorizer_));
+  // With the same seed, what is opened again must not draw the same uids again.
+  if (virtual_time_ != nullptr && !options_.data_dir.empty()) {
+    control_plane_->Reseed(seed_ + control_plane_->store().snapshot()->revision());
+  }
+  return Administer();
+}
+
+// Where others may come, or come back, their tokens and certificates follow from what is kept.
+absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::MakeTokens() {
+  if (options_.listen.empty() && options_.data_dir.empty()) {
+    return std::make_shared<const apiserver::AccountTokens>(network_.TokenIssuer());
+  }
+  const bool derived = identity_ && datastore_ == nullptr;
+  SKIFF_ASSIGN_OR_RETURN(authority_, derived ? ApiAuthorityOfMembers(identity_->authority)
+                                             : ApiAuthority(home_->path()));
+  SKIFF_ASSIGN_OR_RETURN(JwtKey key, AccountTokenKey(authority_));
+  // Whoever speaks to it in the clear is the admin: that is for this machine alone.
+  if (!options_.listen.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(const ListenAddress where, ParseListen(options_.listen));
+    api_in_pods_ = !where.in_the_clear;
+  }
+  return std::make_shared<const apiserver::AccountTokens>(
+      overrides_.token_key.value_or(std::move(key)), api_in_pods_ ? authority_.certificate_pem : "",
+      overrides_.token_issuer.value_or(network_.TokenIssuer()));
+}
+
+// What the host's calls go through on a virtual clock; and all that is not of the members' thread
+// where they have one in real time.
+void LocalCluster::MakeDrivenClient() {
+  if (paced_time_ == nullptr) {
+    driven_ = std::make_unique<DrivenClient>(Served(), front_.get(), virtual_time_);
+  } else {
+    members_loop_ = paced_time_->New("skiff-members");
+    driven_ = std::make_unique<DrivenClient>(group_->client(), members_loop_.get());
+  }
+}
+
+std::shared_ptr<const apiserver::Authorizer> LocalCluster::RolesAuthorizer() const {
+  if (control_plane_ != nullptr) return control_plane_->server().authorizer();
+  return std::make_shared<apiserver::RoleAuthorizer>(
+      authorizer_, [group = group_.get()] { return group->Latest(); });
+}
+
+// What all clients in the process use.
+client::Client* LocalCluster::Served() const {
+  if (paced_time_ != nullptr) return driven_.get();
+  if (group_ != nullptr) return group_->client();
+  return &control_plane_->server();
+}
+
+// In a new cluster of members, the first leader creates the default namespace after Open has
+// begun. A member that is not alone has joined a cluster that has it; virtual time settles later.
+absl::Status LocalCluster::AwaitBootstrap() {
+  const bool first_member = options_.member.has_value() && control_plane_->store().alone();
+  if (!first_member && paced_time_ == nullptr && datastore_ == nullptr) return absl::OkStatus();
+  return objects_->Wait({"namespaces", "", "default"}, "create", absl::Seconds(30));
+}
+
+// Unlike Objects::Wait, this does not encode the Node as JSON.
+bool LocalCluster::IsNodeReady(const std::string& name) {
+  if (control_plane_ == nullptr) return false;
+  const api::ObjectPtr node = control_plane_->store().snapshot()->Get(
+      store::Key(api::ResourceOf<corev1::Node>(), "", name));
+  if (node == nullptr) return false;
+  const auto* ready = api::FindCondition(node->As<corev1::Node>().status().conditions(), "Ready");
+  return ready != nullptr && ready->status() == "True";
+}
+
+absl::Status LocalCluster::AwaitReadyNodes() {
+  for (const std::string& name : nodes_->names()) {
+    if (options_.lightweight_nodes && IsNodeReady(name)) continue;
+    for (const char* condition :
+         {"create", "condition=Ready", "jsonpath={.status.addresses[0].type}=InternalIP"}) {
+      SKIFF_RETURN_IF_ERROR(objects_->Wait({"nodes", "", name}, condition, absl::Seconds(30)));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// With several members nodes take virtual time to be ready.
+absl::Status LocalCluster::AwaitNodes() {
+  for (absl::Duration passed;; passed += absl::Seconds(1)) {
+    absl::Status ready;
+    for (const std::string& name : nodes_->names()) {
+      ready.Update(objects_->Wait({"nodes", "", name}, "condition=Ready", absl::ZeroDuration()));
+    }
+    if (ready.ok() || passed >= kMembersMeet) return harness_->Seeded(ready);
+    SKIFF_RETURN_IF_ERROR(harness_->Advance(absl::Seconds(1)));
+  }
+}
+
+// One member of several learns who it is, and listens for the others.
+absl::Status LocalCluster::Meet(ControlPlaneOptions* plane) {
+  if (!options_.member || datastore_ != nullptr) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(identity_, IdentifyMember(*options_.member, home_->path(),
+                                                   SystemClock().Now(), Logger(sink_, "members")));
+  identity_->network = network_.Encode();
+  plane->meet = [this](Loop* loop) {
+    return MeetMembers(*identity_, options_.member->listen, loop->uv(), loops_->pool(),
+                       Logger(sink_, "members"), &metrics_);
+  };
+  return absl::OkStatus();
+}
+
+absl::Status LocalCluster::Administer() {
+  if (identity_) SKIFF_RETURN_IF_ERROR(BeginLife(&*identity_, home_->path()));
+  members_ = std::make_unique<cluster::Members>(identity_, &control_plane_->store(),
+                                                &loops_->clock(), keys_);
+  if (!identity_) return absl::OkStatus();
+  admin_loop_ = std::make_unique<UvExecutor>("skiff-admin");
+  admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get());
+  return admin_->Listen(home_->path());
+}
+
+absl::Status LocalCluster::StartNodes(LocalNodesOptions nodes) {
+  if (identity_ && nodes.count > 0) {
+    SKIFF_ASSIGN_OR_RETURN(member_kubelet_,
+                           MemberKubelet::Bind(options_.member->listen, identity_->address));
+    nodes.annotations[kKubeletAddressAnnotation] = member_kubelet_->address();
+    nodes.cluster_images =
+        ImagesOfOtherMembers(&control_plane_->server(), identity_->name, authority_);
+  }
+  SKIFF_ASSIGN_OR_RETURN(
+      nodes_, LocalNodes::Start(std::move(nodes), Served(), loops_.get(), sink_, &metrics_));
+  if (control_plane_ != nullptr && !authority_.key_pem.empty()) {
+    all_nodes_ =
+        std::make_unique<ClusterNodes>(nodes_.get(), &control_plane_->server(), authority_);
+  }
+  if (member_kubelet_ == nullptr) return absl::OkStatus();
+  return member_kubelet_->Serve(authority_, nodes_.get());
+}
+
+client::NodeDirectory* LocalCluster::AllNodes() const {
+  if (all_nodes_ != nullptr) return all_nodes_.get();
+  return nodes_.get();
+}
+
+bool LocalCluster::Restorable() const {
+  return options_.data_dir.empty() && options_.runtime == RuntimeKind::kFake &&
+         options_.extensions.runtimes.empty();
+}
+
+// The host's calls take their place in virtual time; in real time they need none.
+client::Client* LocalCluster::client() {
+  if (virtual_time_ != nullptr) return driven_.get();
+  return Served();
+}
+
+absl::Status LocalCluster::MakeLoops() {
+  SKIFF_RETURN_IF_ERROR(CheckDescriptors(options_.clock == ClockKind::kVirtual));
+  if (options_.clock == ClockKind::kVirtual) {
+    seed_ = options_.seed.has_value() ? *options_.seed : Rng::FromSystem().Next();
+    auto time = std::make_unique<VirtualTime>(seed_, options_.permute_order);
+    virtual_time_ = time.get();
+    loops_ = std::move(time);
+  } else {
+    loops_ = std::make_unique<ThreadLoops>(kPoolThreads);
+    if (options_.members > 1) {
+      paced_time_ = std::make_unique<VirtualTime>(Rng::FromSystem().Next(), /*permute=*/false,
+                                                  /*paced=*/true);
+    }
+  }
+  front_ = loops_->New("skiff-front");
+  collector_ = std::make_unique<apiserver::MetricsCollector>(virtual_time_ != nullptr ? front_.get()
+                                                                                      : nullptr);
+  return absl::OkStatus();
+}
+
+absl::Status LocalCluster::MakeControllers() {
+  controllers_.reset();
+  ControllerPlace place;
+  if (virtual_time_ != nullptr) {
+    hosted_loop_ = loops_->New("skiff-custom");
+    place = {hosted_loop_.get(), loops_->pool()};
+  }
+  SKIFF_ASSIGN_OR_RETURN(controllers_,
+                         HostedControllers::Make(options_.extensions.controllers, Served(),
+                                                 objects_.get(), sink_, &metrics_, place));
+  return absl::OkStatus();
+}
+
+// Where they have no loop of their own, the driver is their thread.
+void LocalCluster::OnDriver(absl::FunctionRef<void()> task) {
+  if (virtual_time_ == nullptr) return task();
+  virtual_time_->Run(task);
+}
+
+void LocalCluster::StopControllers() {
+  if (controllers_ == nullptr) return;
+  OnDriver([this] { controllers_->Stop(); });
+}
+
+void LocalCluster::MakeHarness() {
+  Harness::Parts parts;
+  parts.control_plane = control_plane_.get();
+  parts.members = group_.get();
+  parts.faults = group_ != nullptr ? &group_->write_faults() : &faults_;
+  parts.nodes = nodes_.get();
+  parts.hosted = &controllers_;
+  parts.stop_hosted = [this] { StopControllers(); };
+  parts.host_again = [this] {
+    SKIFF_RETURN_IF_ERROR(MakeControllers());
+    StartControllers();
+    return absl::OkStatus();
+  };
+  parts.virtual_time = virtual_time_;
+  parts.front = front_.get();
+  parts.seed = seed_;
+  parts.restorable = Restorable();
+  harness_ = std::make_unique<Harness>(std::move(parts));
+}
+
+}  // namespace skiff::cluster

@@ -1,0 +1,288 @@
+// The implementation of skiff::Cluster. cluster.cc has its calls, cluster_start.cc assembles it,
+// and cluster_listen.cc opens its API.
+#pragma once
+
+#include <atomic>
+#include <iterator>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "api/conditions.h"
+#include "apiserver/audit/audit_log.h"
+#include "apiserver/auth/role_authorizer.h"
+#include "apiserver/http/transport.h"
+#include "apiserver/metrics/collector.h"
+#include "apiserver/rest/server.h"
+#include "base/notification.h"
+#include "base/status.h"
+#include "base/uv_executor.h"
+#include "cluster/admin.h"
+#include "cluster/api_certificates.h"
+#include "cluster/api_listen.h"
+#include "cluster/api_overrides.h"
+#include "cluster/api_threads.h"
+#include "cluster/callback.h"
+#include "cluster/control_plane.h"
+#include "cluster/custom_admission.h"
+#include "cluster/custom_scheduler.h"
+#include "cluster/datastore.h"
+#include "cluster/driven_client.h"
+#include "cluster/extensions.h"
+#include "cluster/gate.h"
+#include "cluster/harness.h"
+#include "cluster/home.h"
+#include "cluster/job_result.h"
+#include "cluster/kind_name.h"
+#include "cluster/local_nodes.h"
+#include "cluster/log_sink.h"
+#include "cluster/log_stream.h"
+#include "cluster/member_group.h"
+#include "cluster/members.h"
+#include "cluster/network_settings.h"
+#include "cluster/object_calls.h"
+#include "cluster/objects.h"
+#include "cluster/open_streams.h"
+#include "cluster/option_checks.h"
+#include "cluster/publish_metric.h"
+#include "cluster/subscription.h"
+#include "cluster/user_client.h"
+#include "cluster/virtual_time.h"
+#include "cluster/workers/cluster_nodes.h"
+#include "cluster/workers/image_fetch.h"
+#include "cluster/workers/member_kubelet.h"
+#include "cluster/workers/server_leases.h"
+#include "cluster/workers/worker_routes.h"
+#include "cluster/workloads/workload_calls.h"
+#include "http/bind.h"
+#include "skiff/cluster.h"
+
+namespace skiff::cluster {
+
+inline constexpr int kPoolThreads = 4;
+// Of virtual time, until there is a leader and nodes are ready.
+inline constexpr absl::Duration kMembersMeet = absl::Minutes(2);
+
+class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
+ public:
+  LocalCluster(ClusterOptions options, ApiOverrides overrides)
+      : options_(WithServerDefaults(std::move(options))),
+        overrides_(std::move(overrides)),
+        sink_(SinkFor(options_.verbosity)) {}
+  ~LocalCluster() override {
+    Close(/*stop_pods=*/home_ != nullptr && home_->temporary()).IgnoreError();
+  }
+
+  absl::Status Start();
+
+  absl::Status Close(bool stop_pods) override;
+
+  std::string url() const override { return url_; }
+
+  std::string kubeconfig() const override {
+    return Kubeconfig(url_, certificates_ ? &*certificates_ : nullptr);
+  }
+  std::string data_dir() const override { return data_dir_; }
+
+  absl::StatusOr<std::vector<std::string>> LoadImage(const std::string& path) override;
+
+  absl::StatusOr<std::unique_ptr<ObjectClient>> As(const User& user) override;
+
+  absl::Status Wait(const ObjectRef& object, const std::string& condition,
+                    absl::Duration timeout) override;
+  absl::StatusOr<std::unique_ptr<Subscription>> Watch(
+      const ListQuery& query, std::function<void(WatchEvent)> on_event,
+      std::function<void(absl::Status)> on_end) override;
+  absl::StatusOr<std::unique_ptr<Subscription>> FollowLogs(
+      const LogQuery& query, std::function<void(std::string)> on_data,
+      std::function<void(absl::Status)> on_end) override;
+  absl::StatusOr<std::string> Logs(const LogQuery& query) override;
+  absl::StatusOr<JobResult> WaitJob(const ObjectRef& job, absl::Duration timeout) override;
+
+  absl::Time Now() const override;
+  uint64_t seed() const override { return seed_; }
+  absl::Status Advance(absl::Duration duration) override {
+    return Inside([&] { return harness_->Advance(duration); });
+  }
+  absl::Status Settle(absl::Duration timeout) override {
+    return Inside([&] { return harness_->Settle(timeout); });
+  }
+  absl::Status AssertIdle(absl::Duration span) override {
+    return Inside([&] { return harness_->AssertIdle(span); });
+  }
+  absl::Status InjectFault(const Fault& fault) override {
+    return Inside([&] { return harness_->InjectFault(fault); });
+  }
+  absl::StatusOr<std::shared_ptr<const SavedCluster>> Save() override {
+    return Outside([&] { return harness_->Save(); });
+  }
+  absl::Status Restore(const std::shared_ptr<const SavedCluster>& saved) override {
+    return Outside([&]() -> absl::Status { return harness_->Restore(saved); });
+  }
+  absl::StatusOr<std::vector<MemberInfo>> Members() override {
+    return Inside([&] { return members_->List(); });
+  }
+  absl::StatusOr<std::string> AddMember(const std::string& name,
+                                        const std::string& address) override {
+    return ChangeMembers([&] { return members_->Add(name, address); });
+  }
+  absl::Status PromoteMember(const std::string& name) override {
+    return ChangeMembers([&] { return members_->Promote(name); });
+  }
+  absl::Status RemoveMember(const std::string& name) override {
+    return ChangeMembers([&] { return members_->Remove(name); });
+  }
+  absl::Status LeadMember(const std::string& name) override {
+    return Inside([&] { return members_->Lead(name); });
+  }
+  absl::StatusOr<SnapshotInfo> SaveSnapshot(const std::string& path) override {
+    return Inside([&] { return members_->SaveSnapshot(path); });
+  }
+  absl::StatusOr<std::string> Inspect() override {
+    return Inside([&]() -> absl::StatusOr<std::string> { return harness_->Inspect(); });
+  }
+  absl::Status PublishMetric(const PublishedMetric& metric) override {
+    return Inside([&] { return StoreMetric(metric, objects_.get(), client(), front_.get()); });
+  }
+
+ private:
+  class Acting;
+  friend ObjectCalls;
+
+  template <typename Call>
+  auto WithObjects(Call call) -> decltype(call(std::declval<Objects&>())) {
+    return Inside([&] { return call(*objects_); });
+  }
+
+  absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override;
+
+  void EndCalls(const absl::Status& why);
+  static absl::Status Closed() { return absl::UnavailableError("the cluster is closed"); }
+
+  bool InCallback() const;
+
+  // Every call of the host goes through here: one that comes once Close has begun is turned away,
+  // and Close waits for those that came before.
+  template <typename Call>
+  auto Inside(Call call) -> decltype(call()) {
+    const Gate::Pass pass(gate_.get());
+    if (!pass.entered()) return Closed();
+    if (front_->InLoop() || CallbackScope::InOne()) {  // Where it would wait for itself.
+      return absl::InvalidArgumentError("a callback of the cluster must not call it");
+    }
+    return call();
+  }
+
+  // The same for what stops the cluster for a moment, controllers that call it too.
+  template <typename Call>
+  auto Outside(Call call) -> decltype(call()) {
+    return Inside([&]() -> decltype(call()) {
+      if (CustomController::Calling(objects_.get())) {
+        return absl::InvalidArgumentError(
+            "a controller of the cluster must not save or restore it");
+      }
+      return call();
+    });
+  }
+
+  absl::Status OpenFiles();
+
+  absl::Status OpenControlPlane(apiserver::AdmissionPlugins plugins);
+  absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> MakeTokens();
+  void MakeDrivenClient();
+  std::shared_ptr<const apiserver::Authorizer> RolesAuthorizer() const;
+  client::Client* Served() const;
+  absl::Status AwaitBootstrap();
+  bool IsNodeReady(const std::string& name);
+  absl::Status AwaitReadyNodes();
+  absl::Status AwaitNodes();
+
+  template <typename Call>
+  auto ChangeMembers(Call call) -> decltype(call()) {
+    return Inside([&]() -> decltype(call()) {
+      if (group_ == nullptr) return call();
+      return absl::FailedPreconditionError(
+          "the members of this control plane are simulated: they stay who they are; open a cluster "
+          "with another number of members");
+    });
+  }
+
+  absl::Status Meet(ControlPlaneOptions* plane);
+  absl::Status Administer();
+
+  std::string ReachedAt() const;
+
+  absl::Status StartNodes(LocalNodesOptions nodes);
+  client::NodeDirectory* AllNodes() const;
+  void AcceptWorkers(const ListenAddress& where, const std::string& bound);
+
+  bool Restorable() const;
+
+  client::Client* client();
+
+  absl::Status Told(absl::Status status) const {
+    return absl::IsDeadlineExceeded(status) ? harness_->Seeded(std::move(status)) : status;
+  }
+
+  absl::Status MakeLoops();
+
+  absl::Status MakeControllers();
+  void OnDriver(absl::FunctionRef<void()> task);
+  void StartControllers() {
+    OnDriver([this] { controllers_->Start(); });
+  }
+  void StopControllers();
+
+  void MakeHarness();
+
+  absl::Status Listen();
+  void ServeBy(int member, const std::string& address, ControlPlane* plane);
+  absl::StatusOr<std::optional<TlsContext>> ApiTls(const ListenAddress& where);
+  absl::StatusOr<std::shared_ptr<const apiserver::http::Access>> ApiAccess();
+
+  const ClusterOptions options_;
+  const ApiOverrides overrides_;
+  const std::shared_ptr<LogSink> sink_;
+  Metrics metrics_;
+  std::unique_ptr<apiserver::MetricsCollector> collector_;
+  std::unique_ptr<Home> home_;
+  std::string data_dir_;  // The path of `home_`, which Close() resets.
+  api::ClusterNetwork network_;
+  store::SecretKeys keys_;
+  std::shared_ptr<apiserver::AuditLog> audit_log_;
+  std::unique_ptr<Datastore> datastore_;  // Null with the embedded store.
+  std::unique_ptr<Loops> loops_;
+  VirtualTime* virtual_time_ = nullptr;  // The same; null in real time.
+  // Of several members in real time, which share a thread.
+  std::unique_ptr<VirtualTime> paced_time_;
+  std::unique_ptr<Loop> members_loop_;  // From which they are called.
+  uint64_t seed_ = 0;
+  std::unique_ptr<Loop> front_;             // Answers to the host's calls, its watches and streams.
+  WriteFaults faults_;                      // Of the only member here.
+  std::optional<MemberIdentity> identity_;  // Of one member of several.
+  TlsIdentity authority_;                   // Of the API, if it is served or kept on disk.
+  bool api_in_pods_ = false;                // Whether pods can reach it.
+  std::unique_ptr<ControlPlane> control_plane_;
+  std::unique_ptr<MemberGroup> group_;  // Instead of that, if there are several here.
+  std::unique_ptr<cluster::Members> members_;
+  std::unique_ptr<UvExecutor> admin_loop_;
+  std::unique_ptr<Admin> admin_;
+  std::unique_ptr<DrivenClient> driven_;
+  std::unique_ptr<Objects> objects_;
+  std::unique_ptr<Loop> hosted_loop_;  // In virtual time.
+  std::unique_ptr<HostedControllers> controllers_;
+  std::unique_ptr<LocalNodes> nodes_;
+  std::unique_ptr<MemberKubelet> member_kubelet_;
+  std::unique_ptr<ClusterNodes> all_nodes_;  // Null if no other process can have nodes.
+  std::unique_ptr<WorkerRoutes> worker_routes_;
+  std::unique_ptr<Harness> harness_;
+  std::unique_ptr<ApiThreads> api_threads_;
+  std::optional<ApiCertificates> certificates_;  // If it serves with TLS.
+  std::shared_ptr<const apiserver::http::Access> access_;
+  const std::shared_ptr<const apiserver::Authorizer> authorizer_ = FirstAuthorizer(overrides_);
+  std::string url_;
+  OpenStreams streams_;
+  const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
+};
+
+}  // namespace skiff::cluster
