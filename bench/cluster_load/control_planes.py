@@ -81,6 +81,7 @@ class ControlPlane:
 
 class Skiff(ControlPlane):
     expects_heartbeats = True
+    command: tuple[str, ...] = ("dev",)
 
     def __init__(self, scratch: Path, program: str, *options: str, durable: bool = True) -> None:
         super().__init__(scratch)
@@ -90,15 +91,16 @@ class Skiff(ControlPlane):
 
     def start(self) -> None:
         begin = time.monotonic()
-        self.spawn(self.program, "dev", "--listen", f"127.0.0.1:{API_PORT}", "--token-auth-file",
-                   self.tokens, "--kubeconfig", self.directory / "kubeconfig", *self.options)
+        self.spawn(self.program, *self.command, "--listen", f"127.0.0.1:{API_PORT}",
+                   "--token-auth-file", self.tokens, "--kubeconfig", self.directory / "kubeconfig",
+                   *self.options)
         name = Path(self.program).name
         self.wait_for(name, lambda: "ready at" in self.log(name))
         self.start_s = time.monotonic() - begin
         self.client = Client(API_PORT)
 
     def stop(self) -> None:
-        for process in self.processes:
+        for process in reversed(self.processes):
             process.terminate()  # Lets Skiff remove its pods.
             process.wait()
 
@@ -111,6 +113,19 @@ def find_kubernetes() -> dict[str, str]:
     return {name: program for name, program in found.items() if program}
 
 
+def start_etcd(plane: ControlPlane) -> None:
+    plane.spawn(find_kubernetes()["etcd"], "--data-dir", plane.directory / "etcd",
+                "--listen-client-urls", ETCD_URL, "--advertise-client-urls", ETCD_URL)
+
+
+class SkiffOnEtcd(Skiff):
+    command = ("server", "--name", "bench", "--datastore", ETCD_URL)
+
+    def start(self) -> None:
+        start_etcd(self)
+        super().start()
+
+
 class Kubernetes(ControlPlane):
     """etcd, kube-apiserver and kube-scheduler. No controller manager runs."""
 
@@ -119,8 +134,7 @@ class Kubernetes(ControlPlane):
         key = self.directory / "accounts.key"
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
         begin = time.monotonic()
-        self.spawn(programs["etcd"], "--data-dir", self.directory / "etcd", "--listen-client-urls",
-                   ETCD_URL, "--advertise-client-urls", ETCD_URL)
+        start_etcd(self)
         self.spawn(
             programs["kube-apiserver"], f"--etcd-servers={ETCD_URL}", f"--secure-port={API_PORT}",
             "--bind-address=127.0.0.1", "--advertise-address=192.0.2.1",

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import short_jobs
 import versus
-from control_planes import KUBERNETES_PROGRAMS, Kubernetes, Skiff, find_kubernetes
+from control_planes import KUBERNETES_PROGRAMS, Kubernetes, Skiff, SkiffOnEtcd, find_kubernetes
 from scheduling import CASES, PODS, Cluster, creates, pod
 
 SKIPPED = 77
@@ -34,7 +34,8 @@ def choose(wanted: str, known: Iterable[str]) -> list[str]:
 
 
 def run_versus(args: argparse.Namespace) -> None:
-    cases = choose(args.case, versus.ALL_CASES)
+    on_etcd = args.case == "etcd"
+    cases = ["api", "plain"] if on_etcd else choose(args.case, versus.ALL_CASES)
     nodes = args.nodes or 5000
     pods = args.pods or nodes * 2 // 5
     if not 8 <= pods <= nodes:
@@ -47,7 +48,8 @@ def run_versus(args: argparse.Namespace) -> None:
     for program in programs.values():
         version = subprocess.check_output([program, "--version"], text=True).splitlines()[0]
         print(f"baseline {Path(program).name}: {version}", file=sys.stderr)
-    ours = versus.measure(Skiff(args.scratch, args.skiff, "--nodes", "0"), nodes, pods, cases)
+    skiff = (SkiffOnEtcd if on_etcd else Skiff)(args.scratch, args.skiff, "--nodes", "0")
+    ours = versus.measure(skiff, nodes, pods, cases)
     report("figure", ours)
     theirs = versus.measure(Kubernetes(args.scratch), nodes, pods, cases)
     report("peer", theirs)

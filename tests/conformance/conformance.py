@@ -4,6 +4,7 @@
     python3 conformance.py DIR 'StatefulSet.*Conformance'   specs whose whole name matches
     python3 conformance.py --two-hosts DIR [SPECS]          the second node is a worker elsewhere
     python3 conformance.py --no-build DIR [SPECS]           with what DIR holds already
+    python3 conformance.py --etcd DIR [SPECS]               the objects are stored in an etcd
     python3 conformance.py --netpol DIR                     the NetworkPolicy specs for TCP and UDP
 
 The Go build needs the module proxy. The specs then run in a network namespace with no route out.
@@ -27,6 +28,7 @@ import images
 
 HERE = pathlib.Path(__file__).resolve().parent
 SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", "build/skiff"))
+ETCD_URL = "http://127.0.0.1:2379"
 BUILD = """
 export CGO_ENABLED=0
 go mod tidy
@@ -114,18 +116,29 @@ def worker_command(data, place):
             "--data-dir", f"{place}/worker", "--stop-pods"]
 
 
-def run(kept, name, options, two_hosts):
+def etcd_server_command(place, stack):
+    """Starts an etcd that ends with `stack`, and returns the start of a command that uses it."""
+    process = stack.enter_context(subprocess.Popen(
+        ["etcd", "--data-dir", f"{place}/etcd", "--listen-client-urls", ETCD_URL,
+         "--advertise-client-urls", ETCD_URL], stderr=subprocess.DEVNULL))
+    stack.callback(process.terminate)
+    return [SKIFF, "server", "--name", "server", "--datastore", ETCD_URL]
+
+
+def run(kept, name, options, layout):
     """Runs specs on a cluster of their own, and returns their states."""
     with contextlib.ExitStack() as stack:
         place = stack.enter_context(tempfile.TemporaryDirectory(prefix="skiff-conformance-"))
         data, config = f"{place}/data", f"{place}/kubeconfig"
         subprocess.run([SKIFF, "image", "load", "--data-dir", data, kept / "images.tar"],
                        stdout=subprocess.DEVNULL, check=True)
+        two_hosts = layout.two_hosts
+        command = etcd_server_command(place, stack) if layout.etcd else [SKIFF, "dev"]
         nodes, address = ("1", f"{SERVER_IP}:6443") if two_hosts else ("2", "127.0.0.1:0")
         if two_hosts:
             subprocess.run(["sh", "-ec", SERVER_HOST], check=True)
             stack.callback(subprocess.run, ["ip", "link", "del", "lan"], check=True)
-        stack.enter_context(running([SKIFF, "dev", "--nodes", nodes, "--data-dir", data, "--listen",
+        stack.enter_context(running([*command, "--nodes", nodes, "--data-dir", data, "--listen",
                                      address, "--kubeconfig", config], kept / f"{name}.log"))
         if two_hosts:
             stack.enter_context(running(worker_command(data, place), kept / f"{name}-worker.log"))
@@ -154,7 +167,7 @@ def summarize(wanted, states, total):
     return unexplained == 0
 
 
-def run_all(kept, focus, two_hosts):
+def run_all(kept, focus, layout):
     selection = [f"--focus={focus}" if focus else r"--focus=\[Conformance\]"]
     wanted = ginkgo(kept, kept / "selected.json", ["--dry-run", *selection])
     if not wanted:
@@ -163,9 +176,9 @@ def run_all(kept, focus, two_hosts):
     states = {}
     if len(serial) < len(wanted):
         states |= run(kept, "parallel", [f"--procs={AT_ONCE}", *selection, f"--skip={SERIAL}"],
-                      two_hosts)
+                      layout)
     if serial:
-        states |= run(kept, "serial", [*selection, "--label-filter=Serial"], two_hosts)
+        states |= run(kept, "serial", [*selection, "--label-filter=Serial"], layout)
     listed = source_of(kept) / "test/conformance/testdata/conformance.yaml"
     total = len(wanted) if focus else listed.read_text(encoding="utf-8").count("- testname:")
     return summarize(wanted, states, total)
@@ -175,6 +188,7 @@ def main():
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("--no-build", action="store_true")
     parser.add_argument("--two-hosts", action="store_true")
+    parser.add_argument("--etcd", action="store_true")
     parser.add_argument("--netpol", action="store_true")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("directory", type=pathlib.Path)
@@ -183,7 +197,7 @@ def main():
     kept = arguments.directory.resolve()
     if arguments.isolated:
         focus = NETPOL if arguments.netpol else arguments.focus
-        sys.exit(not run_all(kept, focus, arguments.two_hosts))
+        sys.exit(not run_all(kept, focus, arguments))
     if os.geteuid() != 0:
         skip_run("real containers need root")
     if not arguments.no_build:

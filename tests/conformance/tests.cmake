@@ -6,3 +6,4 @@ add_custom_target(conformance_two_hosts DEPENDS skiff USES_TERMINAL
   COMMAND ${conformance} --two-hosts)
 add_custom_target(conformance_netpol DEPENDS skiff USES_TERMINAL
   COMMAND ${conformance} --two-hosts --netpol)
+add_custom_target(conformance_etcd DEPENDS skiff USES_TERMINAL COMMAND ${conformance} --etcd)
