@@ -84,7 +84,7 @@ class Projects(unittest.TestCase):
             pod = next(pod for pod, its in self.pods("tiers") if its == service)
             return subprocess.run(
                 ["kubectl", "--kubeconfig", self.cluster.directory / "kubeconfig", "exec", "-n",
-                 "tiers", pod, "--", "timeout", "1", "wget", "-qO-", f"http://{name}/"],
+                 "tiers", pod, "--", "sh", "-c", f"timeout 1 wget -qO- http://{name}/"],
                 env=self.environment, text=True, capture_output=True, check=False).stdout
 
         attached = self.enterContext(subprocess.Popen(

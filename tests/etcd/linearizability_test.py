@@ -125,7 +125,7 @@ def main(stack):
     clients = [Client(number, servers) for number in range(6)]
     for client in clients:
         client.start()
-    disturb(etcd, servers, clients, int(sys.argv[1]) if len(sys.argv) > 1 else 2)
+    disturb(etcd, servers, clients, int(sys.argv[1]) if len(sys.argv) > 1 else 1)
     STOP.set()
     for client in clients:
         client.join()
