@@ -106,6 +106,12 @@ class Routing(IngressCase):
         set_state(2, ready=False)
         eventually(lambda: served_by("late.test"), "a")
 
+    def test_an_endpoint_that_is_the_proxy_itself(self):
+        self.service("loop", 80)
+        self.apply("loop", rule("loop.test", ("/", "loop")))
+        eventually(lambda: served_by("loop.test") != 503)
+        self.assertEqual(served_by("loop.test"), 508)
+
     def test_rewrite_and_regular_expressions(self):
         specific = "ImplementationSpecific"
         self.apply("rewrite", rule("r.test", ("/app(/|$)(.*)", "a", specific), ("/plain", "a"),

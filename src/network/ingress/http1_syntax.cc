@@ -195,6 +195,7 @@ absl::string_view ReasonPhrase(int status) {
       {503, "Service Unavailable"},
       {504, "Gateway Timeout"},
       {505, "HTTP Version Not Supported"},
+      {508, "Loop Detected"},
   };
   for (const auto& [code, phrase] : kPhrases) {
     if (code == status) return phrase;

@@ -129,6 +129,18 @@ bool IsProxyField(absl::string_view name) {
   return plain == "x-real-ip" || plain == "forwarded" || plain == "proxy";
 }
 
+// Whether the request ends with the fields that ForwardedHead adds, and they name its own sender.
+// That happens on the second lap if an endpoint, such as a hostNetwork pod's, is the proxy's port.
+bool CameFromThisProxy(const Peer& peer, const Fields& fields) {
+  constexpr size_t kAdded = 5;
+  if (fields.size() < kAdded || fields.back().value != peer.address) return false;
+  const Field* const added = &fields[fields.size() - kAdded];
+  return absl::EqualsIgnoreCase(added[0].name, "x-forwarded-for") &&
+         added[0].value == peer.address &&
+         absl::EqualsIgnoreCase(added[2].name, "x-forwarded-port") &&
+         absl::EqualsIgnoreCase(fields.back().name, "x-real-ip");
+}
+
 bool IsCookie(const Field& field) {
   return field.name.size() == 6 && absl::EqualsIgnoreCase(field.name, "cookie");
 }
@@ -158,6 +170,9 @@ Routing RouteRequest(const RouteTable& table, const Peer& peer, const Head& requ
   if (!IsValidAuthority(authority)) return LocalResponse(400, "the host is malformed");
   if (!IsValidTarget(request.target) || request.method == "CONNECT") {
     return LocalResponse(400, "the request target is malformed");
+  }
+  if (CameFromThisProxy(peer, request.fields)) {
+    return LocalResponse(508, "an endpoint of the Service is the Ingress proxy itself");
   }
   absl::string_view host = absl::StripSuffix(authority.host, ".");
   std::string lower_case;
