@@ -42,7 +42,7 @@ class SimulatedCluster(unittest.TestCase):
             made = api.call("POST", INGRESSES, ingress(name, WEB, **spec))
             return made["spec"]["ingressClassName"]
 
-        # Kubernetes' conformance tests write the status of Ingresses with a class of their own.
+        # The status that another controller writes must stay.
         create("foreign", ingressClassName="404")
         api.call("PATCH", f"{INGRESSES}/foreign/status",
                  {"status": {"loadBalancer": {"ingress": [{"ip": "203.0.113.1"}]}}})
