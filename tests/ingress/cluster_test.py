@@ -93,6 +93,10 @@ class TwoMachines(unittest.TestCase):
         files = make_certificate(network.directory, "web", "web.test")
         for name in "web", "foreign", "unused":
             api.call("POST", SECRETS, tls_secret(name, files))
+        api.call("POST", "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies", {
+            "metadata": {"name": "proxy-only"}, "spec": {"podSelector": {}, "ingress": [{"from": [{
+                "namespaceSelector": {},
+                "podSelector": {"matchLabels": {"k8s-app": "skiff-ingress"}}}]}]}})
         pod = lan.real_cluster.kubectl_support.pod(
             "web", "cd /tmp; echo hello > index.html; exec httpd -f -p 8080", nodeName="w1")
         pod["metadata"]["labels"] = {"app": "web"}
