@@ -17,6 +17,13 @@
 #include "network/ingress/tls_secrets.h"
 
 namespace skiff::network::ingress {
+
+struct ListenSettings {
+  std::string ip = "0.0.0.0";
+  uint16_t http_port = 80;
+  uint16_t https_port = 443;
+};
+
 namespace {
 
 constexpr absl::Duration kListenRetry = absl::Seconds(1);
@@ -24,12 +31,6 @@ constexpr absl::Duration kListenRetry = absl::Seconds(1);
 constexpr absl::Duration kSecretWait = absl::Seconds(1);
 // Events expire after an hour.
 constexpr absl::Duration kEventRepeat = absl::Minutes(30);
-
-struct ListenSettings {
-  std::string ip = "0.0.0.0";
-  uint16_t http_port = 80;
-  uint16_t https_port = 443;
-};
 
 // Reads the annotations of the built-in IngressClass. A bad value opens no port.
 absl::StatusOr<ListenSettings> ReadListenSettings(const api::ObjectPtr& ingress_class) {

@@ -15,13 +15,6 @@
 #include "http/tcp_stream.h"
 
 namespace skiff::store::etcd {
-namespace {
-
-constexpr size_t kGrpcPrefixBytes = 5;  // A flag for compression, and the length.
-constexpr int32_t kGrpcWindowBytes = 16 << 20;
-constexpr char kGrpcTimeout[] = "5S";
-// Longer than kGrpcTimeout, after which a server that is alive has replied.
-constexpr int kSilentSecondsLimit = 6;
 
 struct GrpcCall {
   std::string request;
@@ -32,6 +25,14 @@ struct GrpcCall {
   GrpcConnection::Reply reply;                        // Of a unary call.
   std::function<void(absl::string_view)> on_message;  // Of a stream.
 };
+
+namespace {
+
+constexpr size_t kGrpcPrefixBytes = 5;  // A flag for compression, and the length.
+constexpr int32_t kGrpcWindowBytes = 16 << 20;
+constexpr char kGrpcTimeout[] = "5S";
+// Longer than kGrpcTimeout, after which a server that is alive has replied.
+constexpr int kSilentSecondsLimit = 6;
 
 absl::Status StatusOfCall(const GrpcCall& call) {
   if (call.code < 0) return absl::UnavailableError("the call ended without a gRPC status");
