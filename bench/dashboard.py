@@ -60,6 +60,7 @@ def main(rounds: int, pods: int = 5000) -> None:
                 for page, selector, text in (("overview", "#pods-tile", f"of {pods:,} ready"),
                                              ("nodes", ".node", " pods"),
                                              ("pods", ".pager", f"of {pods:,}")):
+                    browser.open("about:blank")  # A new fragment alone would not load the page.
                     browser.open(f"{link.split('#')[0]}#/{page}")
                     samples.setdefault(f"{page}_ms", []).append(
                         browser.run(MEASURE, selector, text, ""))

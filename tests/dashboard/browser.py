@@ -74,7 +74,6 @@ class Browser:
                       deviceScaleFactor=1, mobile=False)
 
     def open(self, url):
-        self.call("POST", "/url", {"url": "about:blank"})
         self.call("POST", "/url", {"url": url})
 
     def run(self, script, *arguments):

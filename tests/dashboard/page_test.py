@@ -17,23 +17,23 @@ def deployment(name, image):
             "spec": {"containers": [{"name": "main", "image": image}]}}}}
 
 
-class PageTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(DemoCluster("--nodes", "3"))
-        cls.browser = cls.enterClassContext(Browser())
-        cls.link = cls.cluster.dashboard().link
-        cls.browser.open(cls.link)
-        cls.browser.see("Overview")
+class BrowserTest(unittest.TestCase):
+    """All tests share one cluster and one browser."""
 
     def tearDown(self):
         self.assertEqual(self.browser.errors(), [])
 
-    def visit(self, link):
-        """Opens another dashboard for the rest of the test."""
-        self.browser.open(link)
-        self.addCleanup(self.browser.see, "Overview")
-        self.addCleanup(self.browser.open, self.link.split("#")[0])
+
+def setUpModule():
+    BrowserTest.cluster = unittest.enterModuleContext(DemoCluster("--nodes", "3"))
+    BrowserTest.browser = unittest.enterModuleContext(Browser())
+
+
+class AdministratorTest(BrowserTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.browser.open(cls.cluster.dashboard().link)
+        cls.browser.see("Overview")
 
     def test_every_view_shows_its_objects(self):
         for page, patterns in {
@@ -141,8 +141,13 @@ class PageTest(unittest.TestCase):
         self.browser.click("dialog [type=submit]")
         self.browser.see("This Pod does not exist")
 
+
+class SessionTest(BrowserTest):
+    """Each test opens a dashboard of its own."""
+
     def test_a_user_with_few_permissions_is_told_what_is_missing(self):
-        self.visit(self.cluster.dashboard("--as", "jane", "-n", "shop").link)
+        link = self.cluster.dashboard("--as", "jane", "-n", "shop").link
+        self.browser.open(link)
         self.browser.see("^jane$", "#user")
         self.browser.see("in the namespace shop")
         self.browser.see("No permission", "#nodes-tile")
@@ -155,9 +160,7 @@ class PageTest(unittest.TestCase):
         self.browser.see('Cannot read the log.*cannot get resource "pods/log"')
         self.browser.click(".account button")
         self.browser.see("You are not signed in")
-
-    def test_a_used_link_says_how_to_get_another(self):
-        self.visit(self.link.replace("127.0.0.1", "localhost"))  # That origin has no session.
+        self.browser.open(link)
         self.browser.see("already used or has expired.*skiff dashboard")
 
     def test_members_show_their_roles(self):
@@ -166,14 +169,14 @@ class PageTest(unittest.TestCase):
                                 "127.0.0.1:0", "--peer-listen", "127.0.0.1:2380")
             self.assertIn("ready", server.stdout.readline())
             home.ok("member", "add", "--data-dir", "a", "b", "127.0.0.1:2381")
-            self.visit(home.start("dashboard").stdout.readline().strip())
+            self.browser.open(home.start("dashboard").stdout.readline().strip())
             self.browser.click("a[href='#/members']")
             self.browser.see(r"^a \(this server\) Leader Active 127.0.0.1:2380", "tr")
             self.browser.see("^b Learner Unreachable 127.0.0.1:2381", "tr")
 
     def test_the_page_recovers_when_the_cluster_restarts(self):
         with DemoCluster("--data-dir", "data", manifest=None) as cluster:
-            self.visit(cluster.dashboard().link)
+            self.browser.open(cluster.dashboard().link)
             self.browser.see("1 ?of 1 ready", "#nodes-tile")
             cluster.server.terminate()
             cluster.server.wait()

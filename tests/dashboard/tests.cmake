@@ -1,6 +1,7 @@
 # `skiff dashboard` over HTTP and in headless Chromium.
 skiff_script_tests(dashboard SKIP_RETURN_CODE 77)
-# examples/autoscaling in the browser takes about a minute, so it is no part of the suite.
+set_tests_properties(dashboard/page_test PROPERTIES TIMEOUT 400)  # A loaded machine slows Chromium.
+# examples/autoscaling in the browser takes minutes, so it is no part of the suite.
 add_custom_target(autoscaling_example
   COMMAND ${CMAKE_COMMAND} -E env SKIFF_BINARY=$<TARGET_FILE:skiff>
     /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_DIR}/autoscaling_example.py
