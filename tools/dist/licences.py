@@ -14,7 +14,7 @@ from static_link import Library
 PERMISSIVE = {"bzip2", "curl", "fmtlib", "google-perftools", "libuv1", "libzstd", "lz4", "nghttp2",
               "openssl", "protobuf", "re2", "rocksdb", "xz-utils"}
 # The relink kit carries the source code of these.
-LGPL = {"glibc", "libnl3", "libseccomp"}
+LGPL = {"glibc", "libnl3", "libseccomp", "nettle"}
 # Code from the packages of these files is compiled into Skiff's objects.
 EMBEDDED = ("/usr/include/boost/version.hpp", "/usr/include/CLI/CLI.hpp",
             "/usr/share/javascript/chart.js/chart.min.js")
@@ -25,9 +25,10 @@ The program contains the libraries below. Each is named with its Debian source p
 under the one that is not the GPL.
 
 The GNU C Library (in the pod shim), libnl and libseccomp are covered by the GNU Lesser General
-Public License, version 2.1. You may modify them, link the program again, and reverse engineer it to
-debug such changes. {kit} has their source code, the program's object files and
-the link script. Whoever distributes the program must offer that file with it.
+Public License, version 2.1, and Nettle by its version 3. You may modify them, link the program
+again, and reverse engineer it to debug such changes. Their source code, the program's object files
+and the link script are in {kit}.
+Whoever distributes the program must offer that file with it.
 
 """
 
@@ -50,7 +51,8 @@ def notices(packages: dict[str, str], kit_name: str) -> str:
         raise DistError(f"the copyright files of {', '.join(sorted(unreviewed))} mention the GPL "
                         "or LGPL; read them, and list the packages in tools/dist/licences.py. "
                         "Code that is only under the GPL must not be linked")
-    cited = "".join(texts.values())
+    # Version 3 of the LGPL incorporates the GPL, and requires a copy of both.
+    cited = "".join(texts.values()) + "common-licenses/LGPL-3 common-licenses/GPL-3"
     texts["Apache-2.0"] = (ROOT / "LICENSE").read_text()
     for common in sorted(Path("/usr/share/common-licenses").iterdir()):
         if f"common-licenses/{common.name}" in cited:
