@@ -13,7 +13,8 @@ const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycl
 function timeTicks(axis) {
   const step = 1000 * ([10, 30, 60, 120].find(s => (axis.max - axis.min) / s < 5000) ?? 300);
   axis.ticks = [];
-  for (let value = Math.ceil(axis.min / step) * step; value <= axis.max; value += step) {
+  const start = axis.min + 0.03 * (axis.max - axis.min); // A label at the edge would be cut off.
+  for (let value = Math.ceil(start / step) * step; value <= axis.max; value += step) {
     axis.ticks.push({ value });
   }
 }

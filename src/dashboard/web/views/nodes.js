@@ -164,7 +164,8 @@ function summary(node) {
       ['Pod CIDR', spec.podCIDR],
       [
         'Requested by these pods',
-        !pods.error &&
+        !pods.loading &&
+          !pods.error &&
           `CPU ${cores(sum(active, one => one.cpu))}, ` +
             `memory ${bytes(sum(active, one => one.memory))}`,
       ],
