@@ -41,7 +41,7 @@ TEST(ThreeKindsOfPatch) {
   FAILS(SKIFF_INVALID, "cannot patch deploy/web",
         skiff_patch(c, "deploy", NULL, "web", "json", "{", NULL, &error));
   FAILS(SKIFF_INVALID, "must not change",
-        skiff_patch(c, "deploy", NULL, "web", NULL, "[]", NULL, &error));
+        skiff_patch(c, "deploy", NULL, "web", NULL, "{\"kind\":\"Pod\"}", NULL, &error));
   FAILS(SKIFF_INVALID, "`type`", skiff_patch(c, "deploy", NULL, "web", "xml", "{}", NULL, &error));
   FAILS(SKIFF_NOT_FOUND, "none", skiff_patch(c, "deploy", NULL, "none", NULL, "{}", NULL, &error));
   OK(skiff_cluster_close(&c, 1, &error));

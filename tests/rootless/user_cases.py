@@ -125,7 +125,7 @@ class NoNamespaces(Case):
     def test_a_cancelled_job_leaves_no_process(self):
         cluster = self.open(runtime="process")
         job = cluster.run(None, "sleep 1000 & echo $!; wait")
-        child = int(next(job.follow_logs()))
+        child = int(next(job.follow_logs(start_timeout=PATIENCE)))
         self.assertEqual(self.inside(f"job/{job.name}", "echo in"), "in\n")
         self.assertEqual(job.cancel(PATIENCE).reason, "Cancelled")
         eventually(lambda: not os.path.exists(f"/proc/{child}/cwd"))
@@ -136,7 +136,7 @@ class Containers(Case):
     def test_layers_and_kernel_file_systems(self):
         self.open()
         self.assertEqual(self.output("look", """
-            id -u; hostname; echo $$; cat /sealed/secret; ls /replaced; test ! -e /gone
+            id -u; hostname; echo $$$$; cat /sealed/secret; ls /replaced; test ! -e /gone
             rm -r /tree; mkdir /tree; ls /tree; echo a >/dev/null; echo b >/dev/shm/b
             echo out >/dev/stdout; mkdir -p /left/over; chmod 0 /left
             """).split(), ["0", "look", "1", "kept", "new", "out"])

@@ -486,7 +486,7 @@ static int boot(const char* dir, unsigned long flags, const char* hostname, cons
   pod_dir = dir;
   setsid();
   prctl(PR_SET_NAME, "skiff-head");
-  if (unshare((int)flags) != 0) die("cannot make the pod's namespaces");
+  if (flags != 0 && unshare((int)flags) != 0) die("cannot make the pod's namespaces");
   if (flags & CLONE_NEWNET) set_network_defaults();
   if (flags & CLONE_NEWIPC) {
     shared_memory = create_shared_memory(dir);

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -45,6 +46,8 @@ static int let_go(const char* dir) {
 }
 
 static void hold(const char* dir, int ready) {
+  char go;
+  if (read(ready, &go, 1) != 1) _exit(1);
   /* After the change of user, for that takes it back. */
   if (let_go(dir) != 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) _exit(1);
   prctl(PR_SET_NAME, "pause");
@@ -62,10 +65,14 @@ static void hold(const char* dir, int ready) {
   }
 }
 
-int bear_children_with(pid_t pid) {
+static int open_pid_namespace(pid_t pid) {
   char path[64];
   snprintf(path, sizeof path, "/proc/%d/ns/pid", pid);
-  int space = open(path, O_RDONLY | O_CLOEXEC);
+  return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+int bear_children_with(pid_t pid) {
+  int space = open_pid_namespace(pid);
   int joined = space >= 0 ? setns(space, CLONE_NEWPID) : -1;
   if (space >= 0) close(space);
   return joined;
@@ -73,17 +80,24 @@ int bear_children_with(pid_t pid) {
 
 pid_t start_pause(const char* dir) {
   int ready[2];
-  if (pipe2(ready, O_CLOEXEC) != 0) return -1;
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ready) != 0) return -1;
   struct {
     unsigned long long flags, pidfd, child_tid, parent_tid, exit_signal, stack, stack_size, tls;
   } how = {.flags = CLONE_NEWPID | CLONE_NEWNS, .exit_signal = SIGCHLD};
   pid_t pid = (pid_t)syscall(SYS_clone3, &how, sizeof how);
-  if (pid == 0) hold(dir, ready[1]);
+  if (pid == 0) {
+    close(ready[0]);
+    hold(dir, ready[1]);
+  }
   close(ready[1]);
   char done;
-  int held = pid > 0 && read(ready[0], &done, 1) == 1;
+  /* The child waits for this: once it has dropped its rights, only real root may look at it. */
+  int space = pid > 0 ? open_pid_namespace(pid) : -1;
+  int held = space >= 0 && send(ready[0], "g", 1, MSG_NOSIGNAL) == 1 &&
+             read(ready[0], &done, 1) == 1 && setns(space, CLONE_NEWPID) == 0;
   close(ready[0]);
-  if (held && bear_children_with(pid) == 0) return pid;
+  if (space >= 0) close(space);
+  if (held) return pid;
   if (pid > 0) {
     kill(pid, SIGKILL);
     waitpid(pid, NULL, 0);

@@ -454,8 +454,9 @@ static int do_setns(char** w) {
     char own[64];
     struct stat here, wanted;
     snprintf(own, sizeof own, "/proc/self/ns%s", strrchr(w[0], '/'));
-    if (stat(own, &here) == 0 && fstat(fd, &wanted) == 0 && here.st_ino == wanted.st_ino)
+    if (stat(own, &here) == 0 && fstat(fd, &wanted) == 0 && here.st_ino == wanted.st_ino) {
       result = 0;
+    }
   }
   close(fd);
   return result != 0 ? fail(w[0]) : 0;
