@@ -102,7 +102,12 @@ class Hosts(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("pasta"), "needs passt")
     def test_a_host_with_pasta(self):
-        self.run_as_user("PodNetwork", tun=True, SKIFF_ROOTLESS_NETWORK="pasta")
+        self.run_as_user("PodNetwork", "Kubectl", tun=True, SKIFF_ROOTLESS_NETWORK="pasta")
+
+    @unittest.skipUnless(all(map(shutil.which, ("newuidmap", "docker-registry", "skopeo"))),
+                         "needs uidmap, docker-registry and skopeo")
+    def test_a_host_with_a_registry(self):
+        self.run_as_user("Pulls", subordinate=True)
 
 
 def _removed(directory):

@@ -11,6 +11,7 @@ import sys
 import tarfile
 import tempfile
 import unittest
+import urllib.request
 import venv
 
 import skiff
@@ -178,6 +179,30 @@ class Containers(Case):
                      timeout=PATIENCE)
 
 
+class Pulls(Case):
+    def test_an_image_comes_from_a_registry(self):
+        port = 5000  # The network namespace is the test's own.
+        (HOME / "registry.yml").write_text(json.dumps({
+            "version": 0.1, "storage": {"filesystem": {"rootdirectory": str(HOME / "registry")}},
+            "http": {"addr": f"127.0.0.1:{port}"}}))
+        registry = subprocess.Popen(["docker-registry", "serve", HOME / "registry.yml"],
+                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(registry.wait)
+        self.addCleanup(registry.kill)
+        layout = tempfile.mkdtemp()
+        subprocess.run(["tar", "xf", IMAGE_FILE, "-C", layout], check=True)
+        push = ["skopeo", "copy", "-q", "--dest-tls-verify=false", f"oci:{layout}",
+                f"docker://127.0.0.1:{port}/pulled:1"]
+        eventually(lambda: subprocess.run(push, check=False).returncode == 0)
+        (HOME / "mirrors.yaml").write_text(
+            json.dumps({"mirrors": {"example.test": {"endpoint": [f"http://127.0.0.1:{port}"]}}}))
+        self.cluster = skiff.Cluster(registries=HOME / "mirrors.yaml")
+        self.addCleanup(self.cluster.close)
+        said = self.output("pulled", "cat /sealed/secret; ls /replaced; stat -c %u /data",
+                           {"image": "example.test/pulled:1"})
+        self.assertEqual(said.split(), ["kept", "new", "70"])
+
+
 class SquashedOwners(Case):
     def test_files_have_one_owner_and_an_event_says_so(self):
         self.open()
@@ -233,6 +258,23 @@ class PodNetwork(Case):
             self.cluster.close(stop_pods=False)
             self.open(data_dir=data, nodes=2)
         self.assertEqual(self.output("late", "wget -qO- web"), "web\n")
+
+
+class Kubectl(Case):
+    def test_port_forward_and_the_api_from_a_pod(self):
+        cluster = self.open(listen="127.0.0.1:0")
+        (HOME / "kubeconfig").write_text(cluster.kubeconfig)
+        self.start("web", SERVE, {"readinessProbe": {"tcpSocket": {"port": 8080},
+                                                     "periodSeconds": 1}})
+        eventually(lambda: self.inside("web", "nc -w 2 kubernetes 443 </dev/null; echo $?"), "0\n")
+        with subprocess.Popen(["kubectl", "--kubeconfig", HOME / "kubeconfig", "port-forward",
+                               "web", "9000:8080"], stdout=subprocess.PIPE) as forward:
+            try:
+                self.assertRegex(forward.stdout.readline(), b"^Forwarding")
+                with urllib.request.urlopen("http://127.0.0.1:9000", timeout=PATIENCE) as response:
+                    self.assertEqual(response.read(), b"web\n")
+            finally:
+                forward.kill()
 
 
 class Program(unittest.TestCase):
