@@ -27,7 +27,8 @@ start() {  # Starts a cluster with the given command, and waits until it is read
 }
 stop() { trap - EXIT; kill $server; wait $server; }
 run_job() {
-  skiff image load /image.tar && skiff apply -f /job.yaml
+  skiff image load /image.tar
+  skiff apply -f /job.yaml
   skiff wait job/hello --for=condition=Complete --timeout=120s
   echo "log: $(skiff logs job/hello)"
 }
@@ -209,7 +210,7 @@ class PipTest(PackageTest):
         run("git", "clone", "--quiet", ROOT, self.root)
 
     def test_from_git(self):
-        self.install(f"git+file://{self.root}")
+        self.install(f"git+file://{self.root}", SKIFF_BUILD_DIR=str(BUILD))
 
     def test_from_the_directory(self):
         cmake = self.scratch / "cmake"

@@ -21,10 +21,16 @@ REQUIREMENTS = ("kubernetes>=22.6", "fastapi", "uvicorn")
 # new network namespace has only loopback, and every process ends with the PID namespace.
 ENTER = """
 ip link set lo up
-mount --bind "$1" "$1" && cd "$1"
-mount --rbind /dev dev && mount --rbind /sys sys
-mount -t proc proc proc && mount -t tmpfs run run
-pivot_root . mnt && cd / && umount -l /mnt
+mount --bind "$1" "$1"
+cd "$1"
+mount --rbind /dev dev
+mount --rbind /sys sys
+mount -t proc proc proc
+mount -t tmpfs -o mode=755 run run
+cp "$(command -v busybox)" run/busybox  # The root has no umount.
+pivot_root . mnt
+cd /
+/run/busybox umount -l /mnt
 exec env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LC_ALL=C.UTF-8 bash -euc "$2"
 """
 
