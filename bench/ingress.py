@@ -89,7 +89,7 @@ def load(url: str, pid: int, seconds: int) -> tuple[float, float]:
     before = cpu_seconds(pid)
     report = sh(f"wrk -t1 -c64 -d{seconds}s --timeout 30s -H 'Host: {HOST}' {url}")
     used = cpu_seconds(pid) - before
-    found = re.search(r"(?s)(\d+) requests in .*Requests/sec: +([\d.]+)", report)
+    found = re.search(r"(?s)([1-9]\d*) requests in .*Requests/sec: +([\d.]+)", report)
     if found is None or "Non-2xx" in report or "Socket errors" in report:
         raise RuntimeError(f"requests to {url} failed:\n{report}")
     return float(found[2]), 1e6 * used / int(found[1])
