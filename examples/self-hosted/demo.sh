@@ -42,7 +42,7 @@ machine() { # machine NODE NUMBER ARGUMENT...
     echo $! > "$home/pid"
     wait $! || sleep 1
   done >> "$home/out" 2> "$home/log" &
-  timeout 60 sh -c 'until grep ^ready "$0"; do sleep 0.1; done' "$home/out"
+  timeout 60 sh -c "until grep ^ready $home/out; do sleep 0.1; done"
 }
 server() { # server NUMBER [ARGUMENT...]
   own=$1

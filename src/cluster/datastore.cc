@@ -110,22 +110,25 @@ absl::Status Datastore::FindCluster(const ClusterOptions& options, const std::st
   } else {
     SKIFF_RETURN_IF_ERROR(known_id.status());
   }
-  const absl::Status another = absl::FailedPreconditionError(absl::StrCat(
+  absl::Status another = absl::FailedPreconditionError(absl::StrCat(
       "data directory ", home, " belongs to a cluster that is not under ", where_.prefix,
       " in this etcd: check --datastore and --datastore-prefix, or use a new directory"));
-  const auto record = store::etcd::PrepareCluster(where_, keys, new_settings);
-  if (absl::IsNotFound(record.status())) return another;
-  SKIFF_RETURN_IF_ERROR(record.status());
-  revision_offset_ = record->revision_offset;
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue settings, api::JsonValue::Parse(record->settings));
-  identity_.authority = {settings.TextOf("caCertificate"), settings.TextOf("caKey")};
-  SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork stored,
-                         api::ClusterNetwork::Decode(settings.TextOf("network")));
-  SKIFF_ASSIGN_OR_RETURN(network_, NetworkOf(options, stored));
-
   const std::string certificate = home + "/pki/ca.crt";
   const std::string& shared = identity_.authority.certificate_pem;
-  if (ReadFileContents(certificate).value_or(shared) != shared) return another;
+  // A server that is refused must not have encrypted the cluster with its keys.
+  const auto adopt = [&](const store::etcd::ClusterRecord& record) -> absl::Status {
+    revision_offset_ = record.revision_offset;
+    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue settings, api::JsonValue::Parse(record.settings));
+    identity_.authority = {settings.TextOf("caCertificate"), settings.TextOf("caKey")};
+    if (ReadFileContents(certificate).value_or(shared) != shared) return another;
+    SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork stored,
+                           api::ClusterNetwork::Decode(settings.TextOf("network")));
+    SKIFF_ASSIGN_OR_RETURN(network_, NetworkOf(options, stored));
+    return absl::OkStatus();
+  };
+  const absl::Status found =
+      store::etcd::PrepareCluster(where_, keys, new_settings, adopt).status();
+  SKIFF_RETURN_IF_ERROR(absl::IsNotFound(found) ? another : found);
   SKIFF_RETURN_IF_ERROR(WriteSecretFile(home + "/pki/ca.key", identity_.authority.key_pem));
   SKIFF_RETURN_IF_ERROR(WriteSecretFile(certificate, shared));
   server_id_ = known_id.value_or(Rng::FromSystem().NameSuffix(8));

@@ -153,6 +153,13 @@ networks: {net: {internal: true}, unused: {driver: x}}
             ["models", "networks.net.internal", "services.my_db",
              *(f"services.my_db.{key}" for key in keys)])
 
+    def test_names_that_would_merge_are_refused(self):
+        done = self.run_convert("services: {a: {image: app, volumes: [db_data:/d]}}\n"
+                                "volumes: {db_data: , db-data: }")
+        self.assertIn("db_data and db-data both need the name db-data", done.stderr)
+        done = self.run_convert("services: {a: {image: app}}", "-p", "\u043c\u0438\u0440")
+        self.assertIn("has no ASCII letter or digit", done.stderr)
+
     def test_errors_name_the_key(self):
         for service, message in [
                 ("ports: [80:http]", 'services.a.ports[0]: "http" is not a port'),

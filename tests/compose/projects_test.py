@@ -48,6 +48,7 @@ class Projects(unittest.TestCase):
         for line in r"back +running \(healthy\)", r"running +127.0.0.1:8080->80", r"exited \(0\)":
             self.assertRegex(listed, line)
         self.assertEqual(self.compose("shop", "logs", "seed"), "seed | hello Ada\n")
+        self.assertEqual(self.compose("shop", "logs", "--tail", "0", "seed"), "")
 
         # Only the service that has changed is replaced, and the volume keeps its data.
         before = {service: name for name, service in self.pods("shop")}
@@ -61,6 +62,10 @@ class Projects(unittest.TestCase):
         self.assertEqual(len(self.cluster.call("GET", claims)["items"]), 1)
         self.assertIn("cannot start back: service seed is waiting (ImagePullBackOff",
                       self.compose("shop", "up", "-d", IMAGE="127.0.0.1:9/absent", fails=True))
+        external = self.cluster.directory / "external.yaml"
+        external.write_text("volumes: {data: {external: true}}")
+        self.compose("shop", "-f", external, "down", "-v")
+        self.assertEqual(len(self.cluster.call("GET", claims)["items"]), 1)
         self.compose("shop", "down", "-v")
         self.assertEqual(self.cluster.call("GET", claims)["items"], [])
 

@@ -116,6 +116,16 @@ class Servers(unittest.TestCase):
         plain = Server(self.directory, "bound", self.addCleanup)
         self.assertIn("start it with --datastore", plain.refusal())
 
+    def test_a_refused_server_does_not_encrypt_another_cluster(self):
+        key = self.directory / "stray.key"
+        key.write_bytes(subprocess.check_output(["openssl", "rand", "-base64", "32"]))
+        other = self.server("neighbour").start()
+        other.stop()
+        stray = self.etcd.server("stray", self.addCleanup, "--encryption-key-file", key)
+        stray.start("--datastore-prefix", "/stray").stop()
+        self.assertIn("belongs to a cluster", stray.refusal("--datastore-prefix", f"/{self.id()}"))
+        self.assertEqual(other.start().api.ask("GET", MAPS)[0], 200)
+
     def test_wrong_options_are_named(self):
         def refusal(*flags):
             return Server(self.directory, "wrong", self.addCleanup).refusal("--datastore", *flags)
@@ -152,7 +162,7 @@ class Servers(unittest.TestCase):
 
     def test_python_opens_a_server(self):
         os.environ["SKIFF_LIBRARY"] = os.path.join(os.path.dirname(SKIFF), "libskiff.so")
-        import skiff  # noqa: PLC0415
+        import skiff
 
         datastore = skiff.Datastore(
             self.etcd.urls, ca_file=self.directory / "etcd-ca.crt", prefix=f"/{self.id()}",

@@ -14,6 +14,7 @@
 #include "base/status.h"
 #include "cli/compose/conversion.h"
 #include "cli/compose/deployed_project.h"
+#include "cli/compose/field.h"
 #include "cli/compose/image_build.h"
 
 namespace skiff::cli::compose {
@@ -171,7 +172,30 @@ absl::Status StartServices(DeployedProject* deployed, const Conversion& wanted,
   return absl::OkStatus();
 }
 
-absl::Status Remove(DeployedProject* deployed, const Options& options) {
+// "KIND/NAME" of what the file marks as external, which the project may have made earlier.
+std::set<std::string> ExternalObjects(const Project& project) {
+  std::set<std::string> out;
+  Findings ignored;
+  const Field root(project.document, &ignored);
+  for (const auto& [section, kind] : {std::pair{"volumes", "PersistentVolumeClaim/"},
+                                      {"secrets", "Secret/"},
+                                      {"configs", "ConfigMap/"}}) {
+    for (const Field& entry : root[section].Entries()) {
+      if (!entry["external"].Bool(/*otherwise=*/entry.Has("external"))) continue;
+      out.insert(kind + DnsLabelOf(entry["name"].Text(entry.key())));
+    }
+  }
+  return out;
+}
+
+absl::Status Remove(DeployedProject* deployed, const Project& project, const Options& options) {
+  const std::set<std::string> external = ExternalObjects(project);
+  const auto list = [&](const std::string& kind) -> absl::StatusOr<std::vector<JsonValue>> {
+    SKIFF_ASSIGN_OR_RETURN(std::vector<JsonValue> all, deployed->List(kind));
+    std::erase_if(
+        all, [&](const JsonValue& each) { return external.contains(kind + "/" + NameOf(each)); });
+    return all;
+  };
   SKIFF_ASSIGN_OR_RETURN(const absl::Duration timeout,
                          ParseDurationFlag("--timeout", options.timeout));
   std::vector<std::string> kinds(kKinds.begin(), kKinds.end());
@@ -179,21 +203,22 @@ absl::Status Remove(DeployedProject* deployed, const Options& options) {
   for (const std::string& kind : kinds) {
     // The pods keep their names and their isolation while they stop.
     if (kind == "Service") SKIFF_RETURN_IF_ERROR(AwaitNoPods(deployed, "", timeout));
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> objects, deployed->List(kind));
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> objects, list(kind));
     for (const JsonValue& object : objects) {
       SKIFF_RETURN_IF_ERROR(deployed->Delete(object));
       if (!TemplateOf(object).is_null()) std::cout << "service " << NameOf(object) << " removed\n";
     }
   }
   return DeployedProject::Await(timeout, [&]() -> absl::StatusOr<std::string> {
-    SKIFF_ASSIGN_OR_RETURN(const auto claims, deployed->List("PersistentVolumeClaim"));
+    SKIFF_ASSIGN_OR_RETURN(const auto claims, list("PersistentVolumeClaim"));
     if (!options.volumes || claims.empty()) return "";
     return absl::StrCat("volume ", NameOf(claims[0]), " is still in use");
   });
 }
 
 // Prints logs until a signal comes or, if all services are Jobs, until they have ended.
-absl::Status Attach(DeployedProject* deployed, const Conversion& wanted, const Options& options) {
+absl::Status Attach(DeployedProject* deployed, const Project& project, const Conversion& wanted,
+                    const Options& options) {
   do {
     SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> jobs, deployed->List("Job"));
     SKIFF_RETURN_IF_ERROR(deployed->PrintNewLogs({}, -1));
@@ -202,7 +227,7 @@ absl::Status Attach(DeployedProject* deployed, const Conversion& wanted, const O
     });
     if (static_cast<size_t>(ended) == wanted.services.size()) return absl::OkStatus();
   } while (SleepUnlessInterrupted(kLogInterval));
-  return Remove(deployed, options);
+  return Remove(deployed, project, options);
 }
 
 std::string PortsOf(const JsonValue& pod, const std::vector<JsonValue>& services) {
@@ -246,13 +271,13 @@ absl::Status Up(const Common& common, const Options& options) {
   SKIFF_RETURN_IF_ERROR(Prune(&deployed, wanted, options.remove_orphans));
   SKIFF_RETURN_IF_ERROR(StartServices(&deployed, wanted, timeout));
   std::cout << "ready in namespace " << deployed.name_space() << std::endl;
-  return options.detach ? absl::OkStatus() : Attach(&deployed, wanted, options);
+  return options.detach ? absl::OkStatus() : Attach(&deployed, project, wanted, options);
 }
 
 absl::Status Down(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const Project project, LoadProject(options.project));
   SKIFF_ASSIGN_OR_RETURN(DeployedProject deployed, DeployedProject::Open(common, project));
-  return Remove(&deployed, options);
+  return Remove(&deployed, project, options);
 }
 
 absl::Status Ps(const Common& common, const Options& options) {

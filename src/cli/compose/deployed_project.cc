@@ -1,5 +1,6 @@
 #include "cli/compose/deployed_project.h"
 
+#include <algorithm>
 #include <csignal>
 #include <iostream>
 
@@ -157,7 +158,8 @@ absl::Status DeployedProject::PrintNewLogs(const std::vector<std::string>& servi
     LogPosition& position = logs_[NameOf(pod)];
     if (position.lines > 0)
       absl::StrAppend(&path, "&sinceTime=", Escape(api::FormatTime(position.time)));
-    if (position.lines == 0 && tail >= 0) absl::StrAppend(&path, "&tailLines=", tail);
+    if (position.lines == 0 && tail >= 0)
+      absl::StrAppend(&path, "&tailLines=", std::max<int64_t>(tail, 1));
     const auto reply = session_.client().Call("GET", path, "", "application/json", "*/*");
     // The container has not started yet, or the pod is gone.
     if (absl::IsInvalidArgument(reply.status()) || absl::IsNotFound(reply.status())) continue;
@@ -171,7 +173,8 @@ absl::Status DeployedProject::PrintNewLogs(const std::vector<std::string>& servi
       if (time < position.time || (time == position.time && repeated-- > 0)) continue;
       position = {time, time == position.time ? position.lines + 1 : 1};
       if (position.lines == 1) repeated = 0;
-      std::cout << ServiceOf(pod) << " | " << parts.second << "\n";
+      // With a tail of 0, the last line is read only for its position.
+      if (tail != 0) std::cout << ServiceOf(pod) << " | " << parts.second << "\n";
     }
   }
   std::cout << std::flush;

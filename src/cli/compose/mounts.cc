@@ -87,7 +87,15 @@ std::pair<Field, std::string> Definition(const Field& use, const char* section,
                                          const std::string& name, const Context& context) {
   const Field all = context.root[section];
   if (!all.Has(name)) use.Fail(absl::StrCat("\"", name, "\" is not defined under ", section));
-  return {all[name], DnsLabelOf(all[name]["name"].Text(name))};
+  const std::string wanted = all[name]["name"].Text(name);
+  if (const api::JsonValue* defined = context.project.document.Find(section)) {
+    for (const auto& [key, other] : defined->entries()) {
+      const std::string theirs = other.TextOf("name").empty() ? key : other.TextOf("name");
+      if (theirs == wanted || DnsLabelOf(theirs) != DnsLabelOf(wanted)) continue;
+      use.Fail(absl::StrCat(wanted, " and ", theirs, " both need the name ", DnsLabelOf(wanted)));
+    }
+  }
+  return {all[name], DnsLabelOf(wanted)};
 }
 
 std::string ClaimFor(const Mount& mount, Context* context) {

@@ -8,6 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -235,6 +236,10 @@ absl::StatusOr<Project> LoadProject(const ProjectOptions& options) {
   for (const std::string& path : files) SKIFF_RETURN_IF_ERROR(AddFile(path, &project));
   if (project.name.empty()) project.name = project.document.TextOf("name");
   if (project.name.empty()) project.name = variable("COMPOSE_PROJECT_NAME");
+  if (absl::c_none_of(project.name, absl::ascii_isalnum)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the project name \"", project.name, "\" has no ASCII letter or digit: give one with -p"));
+  }
   project.profiles = options.profiles;
   if (project.profiles.empty()) {
     project.profiles = absl::StrSplit(variable("COMPOSE_PROFILES"), ',', absl::SkipEmpty());

@@ -89,7 +89,8 @@ absl::Status RefusalOf(const absl::Status& status) {
   if (absl::StrContains(text, "database space exceeded")) {
     return absl::ResourceExhaustedError(
         "etcd is full (database space exceeded): compact and defragment it or raise its "
-        "--quota-backend-bytes, then run `etcdctl alarm disarm`");
+        "--quota-backend-bytes, then run `etcdctl alarm disarm`; the write that filled it may have "
+        "been applied");
   }
   if (absl::StrContains(text, "request is too large") || absl::StrContains(text, "larger than")) {
     return api::RequestEntityTooLarge(

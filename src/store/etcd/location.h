@@ -31,7 +31,7 @@ struct Location {
   std::string prefix;  // Ends in a slash.
 };
 
-// Returns the error for a transaction that etcd has certainly not applied, with its remedy, or OK
+// Returns the error for a transaction that etcd has refused, with its remedy, or OK
 // if `status` leaves the outcome open.
 absl::Status RefusalOf(const absl::Status& status);
 

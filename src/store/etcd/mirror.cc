@@ -10,6 +10,7 @@ namespace skiff::store::etcd {
 namespace {
 
 constexpr absl::Duration kReconnectDelay = absl::Milliseconds(100);
+constexpr absl::Duration kWatchStartTimeout = absl::Seconds(6);
 // A stored value that cannot be read stays so for longer than a connection is down.
 constexpr absl::Duration kUnreadableDelay = absl::Seconds(2);
 
@@ -94,8 +95,13 @@ absl::Status Mirror::OnPage(absl::string_view reply, uint64_t revision) {
   return absl::OkStatus();
 }
 
+// The watch repeats the last revision. If it started at the next one, and that had just been
+// compacted, etcd 3.4 would leave out its deletions.
 void Mirror::StartWatch() {
-  connection_->Stream(kWatchMethod, WatchRequest(where_.prefix, watched_ + 1),
+  retry_ = loop_->PostAfter(kWatchStartTimeout, [this] {
+    if (!ready_) Check(absl::UnavailableError("the watch has not started in time"));
+  });
+  connection_->Stream(kWatchMethod, WatchRequest(where_.prefix, watched_),
                       [this](absl::string_view reply) {
                         const absl::Status status = OnWatchResponse(reply);
                         listener_->OnProgress();

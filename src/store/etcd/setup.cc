@@ -154,8 +154,9 @@ absl::Status ClusterExists(const Location& where) {
 
 }  // namespace
 
-absl::StatusOr<ClusterRecord> PrepareCluster(const Location& where, const SecretKeys& keys,
-                                             const std::optional<std::string>& new_settings) {
+absl::StatusOr<ClusterRecord> PrepareCluster(
+    const Location& where, const SecretKeys& keys, const std::optional<std::string>& new_settings,
+    const std::function<absl::Status(const ClusterRecord&)>& accept) {
   BlockingClient client(where);
   TxnRequest read;
   read.Then(GetOp(where.RecordKey())).Then(GetOp(where.HeadKey()));
@@ -176,6 +177,7 @@ absl::StatusOr<ClusterRecord> PrepareCluster(const Location& where, const Secret
   }
   bool current = false;
   SKIFF_ASSIGN_OR_RETURN(ClusterRecord record, DecodeRecord(found.values[0].value, keys, &current));
+  if (accept) SKIFF_RETURN_IF_ERROR(accept(record));
   SKIFF_ASSIGN_OR_RETURN(std::vector<TxnRequest> writes, PlanReencryption(&client, where, keys));
   if (!current) {
     writes.emplace_back()

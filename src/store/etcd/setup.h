@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -22,11 +23,12 @@ struct ClusterRecord {
 };
 
 // Returns the record of the cluster at `where`. If there is none, creates a cluster with
-// `new_settings`, or returns kNotFound without them. Then encrypts the record and every Secret with
-// the first of `keys`. kFailedPrecondition: a restore has not finished, or a key is missing; no
-// Secret has been written then.
-absl::StatusOr<ClusterRecord> PrepareCluster(const Location& where, const SecretKeys& keys,
-                                             const std::optional<std::string>& new_settings);
+// `new_settings`, or returns kNotFound without them. Unless `accept` returns an error, then
+// encrypts the record and every Secret with the first of `keys`. kFailedPrecondition: a restore has
+// not finished, or a key is missing; no Secret has been written then.
+absl::StatusOr<ClusterRecord> PrepareCluster(
+    const Location& where, const SecretKeys& keys, const std::optional<std::string>& new_settings,
+    const std::function<absl::Status(const ClusterRecord&)>& accept = nullptr);
 
 // Creates a cluster with the objects of a snapshot file. kFailedPrecondition: there is one already.
 // An interrupted restore can be repeated, and no server starts until then.
