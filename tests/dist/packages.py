@@ -42,14 +42,14 @@ start $unit
 run_job
 skiff run sleeper --image busybox:v1 -- sh -c 'trap exit TERM; sleep 987 & wait'
 skiff wait pod/sleeper --for=condition=Ready --timeout=120s
-sleeper() { grep -lxz 987 /proc/[0-9]*/cmdline 2> /dev/null | head -n 1; }
+sleeper() { grep -lsxz '98[7]' /proc/[0-9]*/cmdline || true; }  # Does not match grep itself.
 until [ -n "$(sleeper)" ]; do sleep 0.1; done
 before=$(sleeper)
 cp "${before%cmdline}cgroup" /cgroup
 stop
 start $unit
 skiff wait pod/sleeper --for=condition=Ready --timeout=120s
-[ "$(sleeper)" = "$before" ] && echo "the pod survived"
+echo "processes: $before, then $(sleeper)."
 skiff delete pod/sleeper job/hello --now --cascade foreground --wait
 stop
 """
@@ -142,7 +142,7 @@ class DebTest(PackageTest):
         self.addCleanup(self.remove_cgroups)
         printed = self.inside(RESTARTS_THE_UNIT)
         self.assertIn("log: hello", printed)
-        self.assertIn("the pod survived", printed)
+        self.assertRegex(printed, r"processes: (/proc/\d+/cmdline), then \1\.")
         for unit in ("server", "node"):
             text = (self.root / f"usr/lib/systemd/system/skiff-{unit}.service").read_text()
             self.assertIn("\nKillMode=process\n", text)
@@ -163,7 +163,7 @@ class DebTest(PackageTest):
 
     def test_documents_and_removal(self):
         page = run("man", "--local-file", self.root / "usr/share/man/man1/skiff.1.gz")
-        self.assertRegex(page, r"skiff envtest\s+Fill a KUBEBUILDER_ASSETS")
+        self.assertIn("skiff envtest Fill a KUBEBUILDER_ASSETS", " ".join(page.split()))
         self.inside("""
             . /usr/share/bash-completion/completions/skiff && complete -p skiff
             test -s /usr/share/zsh/vendor-completions/_skiff
