@@ -59,6 +59,14 @@ std::shared_ptr<const AggregatedApi> ReadApi(const apiregistrationv1::APIService
   return out;
 }
 
+// Such a change leaves the API available.
+bool DiffersOnlyInPriority(apiregistrationv1::APIServiceSpec before,
+                           const apiregistrationv1::APIServiceSpec& now) {
+  before.set_group_priority_minimum(now.group_priority_minimum());
+  before.set_version_priority(now.version_priority());
+  return api::LooksSame(before, now);
+}
+
 std::vector<std::string> OwnHeaders() {
   std::vector<std::string> out;
   for (const auto& [name, value] : IdentityHeaders(AggregatorUser())) {
@@ -100,6 +108,14 @@ void Aggregator::OnApiService(const api::ObjectPtr& before, const api::ObjectPtr
   const std::string& name = (now != nullptr ? now : before)->meta().name();
   const auto found = known_.find(name);
   if (found == known_.end() && !elsewhere) return;
+  if (found != known_.end() && elsewhere && before != nullptr &&
+      DiffersOnlyInPriority(spec_of(before), spec_of(now))) {
+    auto changed = std::make_shared<AggregatedApi>(*found->second.api);
+    changed->group_priority = spec_of(now).group_priority_minimum();
+    changed->version_priority = spec_of(now).version_priority();
+    found->second.api = std::move(changed);
+    return Publish();
+  }
   if (found != known_.end()) {
     loop_->Cancel(found->second.next_check);
     known_.erase(found);
