@@ -159,6 +159,18 @@ void Scheduler::PlaceGang(const std::vector<Pod*>& members, size_t needed) {
     GangTrial second = TryGang(bulky_first, needed);
     if (second.placed.size() == needed) trial = std::move(second);
   }
+  const auto is_independent = [](const Pod* pod) {
+    const auto& affinity = pod->info.pod->spec().affinity().pod_affinity();
+    return affinity.required_during_scheduling_ignored_during_execution().empty();
+  };
+  if (trial.placed.size() < needed &&
+      !std::is_partitioned(members.begin(), members.end(), is_independent)) {
+    // A member's affinity may refer to a younger member.
+    std::vector<Pod*> independent_first = members;
+    std::stable_partition(independent_first.begin(), independent_first.end(), is_independent);
+    GangTrial third = TryGang(independent_first, needed);
+    if (third.placed.size() == needed) trial = std::move(third);
+  }
   if (trial.placed.size() < needed) {
     return ParkGang(members,
                     absl::StrCat(needed, " pods must be placed together, but only ",

@@ -127,7 +127,8 @@ void Scheduler::OnDeclined(OfferQueue* external, const std::vector<Pod*>& pods,
     ReportFailure(*pod, "Unschedulable", message);
     ParkAlone(*pod, kOfferedPodsChanged);
   }
-  if (external->outdated) Notify(kOfferedPodsChanged);
+  // Scheduler::Notify would also mark the outstanding offers of other schedulers as outdated.
+  if (external->outdated) queue_.Notify(kOfferedPodsChanged);
   if (pods.empty() || !decision.retry_after) return;
   if (external->timer != 0) loop_->Cancel(external->timer);
   external->timer = loop_->PostAfter(*decision.retry_after, [this, external] {

@@ -103,6 +103,16 @@ class GangTest(SchedulingTest):
         self.create(member("a-0", 3, cpu="1"), member("a-1", 3, cpu="1"), member("a-2", 3, cpu="4"))
         self.assertEqual(len(self.bound()), 3)
 
+    def test_members_may_have_affinity_to_a_younger_member(self):
+        self.open(nodes=2)
+        term = {"labelSelector": {"matchLabels": {"app": "lead"}},
+                "topologyKey": "kubernetes.io/hostname"}
+        near = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+        lead = member("a-2", 3, cpu="1")
+        lead["metadata"]["labels"]["app"] = "lead"
+        self.create(*(member(f"a-{i}", 3, cpu="1", affinity=near) for i in range(2)), lead)
+        self.assertEqual((len(self.bound()), len(set(self.bound().values()))), (3, 1))
+
     def test_a_failed_binding_binds_no_member(self):
         self.open()
         self.create(pod("other", cpu="4"), *(member(f"a-{i}", 3) for i in range(3)))

@@ -7,6 +7,7 @@
 #include "api/json_value.h"
 #include "apiserver/http/answer.h"
 #include "base/status.h"
+#include "base/user_namespace.h"
 #include "runtime/image/layer_transfer.h"
 
 namespace skiff::cluster {
@@ -46,6 +47,11 @@ class ImageResponse : public std::enable_shared_from_this<ImageResponse> {
     if (!image.ok() || image->pulled) {
       return absl::NotFoundError(
           absl::StrCat("image ", reference, " is not loaded on this server"));
+    }
+    if (Rootless()) {
+      return absl::NotFoundError(absl::StrCat(
+          "image ", reference, " is not shared, because this server runs without root and does ",
+          "not have its file owners; use a registry, or run the server as root"));
     }
     if (layer.empty()) {
       SKIFF_ASSIGN_OR_RETURN(const std::string config, store.ReadConfig(image->id));
