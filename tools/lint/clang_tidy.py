@@ -28,7 +28,8 @@ def preprocessor_flags(build: Path) -> list[str]:
         raise LintError(f"{database} is missing; run tools/setup.sh, or name another --build")
     flags: dict[str, str] = {}
     for entry in json.loads(database.read_text(encoding="utf-8")):
-        if "/generated/" in entry["file"]:
+        # An assembly file gets the compiler's own directories, which would break #include_next.
+        if "/generated/" in entry["file"] or entry["file"].endswith(".S"):
             continue
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
         for word in words:
