@@ -144,12 +144,17 @@ class Routing(IngressCase):
         closing = {"auth-url": "http://sso.test/", "auth-type": "basic", "auth-tls-secret": "ca",
                    "whitelist-source-range": "10.0.0.0/33", "server-snippet": "deny all;",
                    "configuration-snippet": "add_header A b; deny all;",
-                   "traefik.ingress.kubernetes.io/router.middlewares": "login"}
+                   "traefik.ingress.kubernetes.io/router.middlewares": "login",
+                   "k8s.apisix.apache.org/allowlist-source-range": "10.0.0.1",
+                   "nginx.org/policies": "login"}
         for index, (key, value) in enumerate(closing.items()):
             self.apply(f"closed{index}", rule("s.test", (f"/c{index}", "b")),
                        annotations={key: value})
             self.assertEqual(served_by("s.test", f"/c{index}/x"), 503, key)
             self.await_event("RouteClosed", key)
+        self.apply("plain", rule("s.test", ("/secret/.*", "b", "ImplementationSpecific"),
+                                 ("/pre", "b")), annotations={"whitelist-source-range": "10.9.9.9"})
+        self.check({("s.test", "/secret/x"): 403, ("s.test", "/pre;x/y"): 403})
         self.apply("ranges", rule("s.test", ("/inside", "b"), ("/bad(?=x)", "b")), annotations={
             "whitelist-source-range": "127.0.1.9/24, ::1/128", "denylist-source-range": "127.0.1.3",
             "use-regex": "true", "configuration-snippet": 'more_set_headers "A: b; c";'})
@@ -179,6 +184,7 @@ class Routing(IngressCase):
         self.apply("forced", rule("forced.test", ("/", "a")),
                    annotations={"force-ssl-redirect": "true"})
         self.assertEqual((served_by("forced.test"), served_by("forced.test", tls=True)), (308, "a"))
+        self.assertEqual(served_by("forced.test", "/.well-known/acme-challenge/../../x"), 308)
 
         self.await_event("InvalidCertificate", "default/broken", "does not exist")
         self.assertEqual(served_by("broken.test", tls=True), "a")

@@ -124,16 +124,17 @@ bool MayRestrictAccess(absl::string_view name, absl::string_view value) {
   if (value.empty() || value == "false") return false;
   if (absl::StrContains(name, "snippet")) return !OnlyAddsHeaders(value);
   constexpr absl::string_view kWords[] = {
-      "auth",      "whitelist",   "allowlist",   "allow-list",   "blacklist",   "denylist",
-      "deny-list", "block-",      "modsecurity", "owasp",        "middlewares", "plugins",
-      "jwt",       "app-protect", "client-ca",   "inbound-cidrs"};
+      "auth",      "whitelist",   "allowlist",   "allow-list",    "blacklist",   "denylist",
+      "deny-list", "block-",      "modsecurity", "owasp",         "middlewares", "plugins",
+      "jwt",       "app-protect", "client-ca",   "inbound-cidrs", "policies",    "blocklist"};
   return absl::c_any_of(kWords,
                         [&](absl::string_view word) { return absl::StrContains(name, word); });
 }
 
 bool IsControllerDomain(absl::string_view domain) {
   return absl::EndsWith(domain, "ingress.kubernetes.io") || domain == "nginx.org" ||
-         domain == "nginx.com" || absl::StartsWith(domain, "haproxy") || domain == "konghq.com";
+         domain == "nginx.com" || absl::StartsWith(domain, "haproxy") || domain == "konghq.com" ||
+         domain == "k8s.apisix.apache.org";
 }
 
 }  // namespace

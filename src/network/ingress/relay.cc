@@ -10,6 +10,15 @@ namespace {
 
 constexpr int kMaxRelayAttempts = 3;
 
+// What one loop keeps of request bodies that arrived before their endpoint was connected.
+constexpr size_t kMaxUnsentBodyBytes = 16 << 20;
+thread_local size_t unsent_body_total = 0;
+
+void DropUnsentBody(std::string* body) {
+  unsent_body_total -= body->size();
+  std::string().swap(*body);
+}
+
 // RFC 9110, 9.2.2.
 bool IsIdempotentMethod(absl::string_view method) {
   return method == "GET" || method == "HEAD" || method == "OPTIONS" || method == "PUT" ||
@@ -51,7 +60,13 @@ void Relay::OnRequestData(absl::string_view data) {
   if (!tunnel_ && limits_.body_bytes != 0 && body_bytes_ > limits_.body_bytes) {
     return Respond(413, "the request body is too large");
   }
-  if (!endpoint_->connected()) unsent_body_.append(data.data(), data.size());
+  if (!endpoint_->connected()) {
+    if (unsent_body_total + data.size() > kMaxUnsentBodyBytes) {
+      return Respond(503, "too many request bodies are waiting for a connection");
+    }
+    unsent_body_total += data.size();
+    unsent_body_.append(data.data(), data.size());
+  }
   endpoint_->SendData(data);
   if (endpoint_->congested()) PauseRequest(true);
 }
@@ -67,7 +82,7 @@ void Relay::OnResponse(const Head& head) {
   responded_ = true;
   tunnel_ = head.status == 101;
   backend_.reset();
-  std::string().swap(unsent_body_);
+  DropUnsentBody(&unsent_body_);
   if (head.has_body && (head_request_ || head.status == 204 || head.status == 304)) {
     // An HTTP/2 endpoint may end such a response with an empty frame.
     Head whole = head;
@@ -150,6 +165,7 @@ void Relay::Respond(int status, absl::string_view text, absl::string_view locati
 }
 
 void Relay::Finish() {
+  DropUnsentBody(&unsent_body_);
   if (endpoint_ != nullptr) std::exchange(endpoint_, nullptr)->Release();
   std::exchange(client_, nullptr)->Release();
   loop_->Remove(this);

@@ -104,7 +104,8 @@ std::optional<Routing> ApplyPolicy(const RouteTable& table, const RoutePolicy& p
   if (!peer.tls && !host.empty() &&
       (policy.redirect_always || (policy.redirect_with_certificate && table.HasTls(host))) &&
       // An ACME HTTP-01 challenge comes before there is a certificate.
-      !absl::StartsWith(request.target, "/.well-known/acme-challenge/")) {
+      !(absl::StartsWith(request.target, "/.well-known/acme-challenge/") &&
+        IsNormalPath(request.target.substr(sizeof "/.well-known/acme-challenge" - 1)))) {
     Routing redirect = LocalResponse(308, "use HTTPS");
     const std::string port = table.https_port == 443 ? "" : absl::StrCat(":", table.https_port);
     redirect.location = absl::StrCat("https://", host, port, request.target);

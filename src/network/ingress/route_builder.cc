@@ -159,11 +159,15 @@ class RouteBuilder {
     const std::string& text = rule.path();
     const size_t syntax = text.find_first_of(kRegexSyntax);
     Route route{.policy = policy_};
-    if (settings_.regex_paths &&
-        (rule.path_type() == "ImplementationSpecific" || syntax != std::string::npos)) {
+    const bool specific = rule.path_type() == "ImplementationSpecific";
+    const bool has_syntax = syntax != std::string::npos;
+    // A restriction covers both readings of such a path, or a general rule would get its requests.
+    if (settings_.regex_paths ? specific || has_syntax
+                              : specific && has_syntax && policy_->restricts_access()) {
       route.match = Route::Match::kRegex;
       route.path = text;
-      route.regex = CompilePathRegex(text);
+      route.regex = CompilePathRegex(
+          settings_.regex_paths ? text : absl::StrCat(text, "|", re2::RE2::QuoteMeta(text)));
     } else {
       route.match = rule.path_type() == "Exact" ? Route::Match::kExact : Route::Match::kPrefix;
       route.path = LiteralRoutePath(text, route.match);

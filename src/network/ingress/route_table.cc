@@ -26,8 +26,10 @@ bool RoutePolicy::Admits(uint32_t source) const {
 bool Route::Matches(absl::string_view decoded_path) const {
   if (match == Match::kExact) return decoded_path == path;
   if (match == Match::kPrefix) {
-    return absl::StartsWith(decoded_path, path) &&
-           (decoded_path.size() == path.size() || decoded_path[path.size()] == '/');
+    if (!absl::StartsWith(decoded_path, path)) return false;
+    const char next = decoded_path.size() == path.size() ? '/' : decoded_path[path.size()];
+    // Servlet containers take "/admin;x" for "/admin".
+    return next == '/' || (next == ';' && policy->restricts_access());
   }
   return regex->Match({decoded_path.data(), decoded_path.size()}, 0, decoded_path.size(),
                       re2::RE2::ANCHOR_START, nullptr, 0);
