@@ -58,7 +58,7 @@ ResourceRanking::Summary& ResourceRanking::Summarize(const RowBlock& block) {
 
 // With a and b for what remains of the two resources, LeastAllocated is max(0, a) + max(0, b),
 // which equals max(0, a, b, a + b). MostAllocated is its negative, plus a constant.
-double ResourceRanking::Bound(const Summary& summary, const Request& request) {
+inline double ResourceRanking::Bound(const Summary& summary, const Request& request) {
   if (summary.request == request) return summary.score;
   const Pair& price = request.packs ? summary.highest.price : summary.lowest.price;
   const double cpu = request.load[0] * price[0];
@@ -99,31 +99,45 @@ NodeRow ResourceRanking::Best(const Candidates& candidates, const Load& load, St
   const std::vector<Candidates::Group>& groups = candidates.groups();
   const uint64_t random = request.packs ? 0 : rng.Next();
   const int rotation = static_cast<int>(random % kBlockRows);
+  // The bound of all candidates in a block holds for each group, and usually excludes the block.
+  const RowSet& rows = candidates.rows();
+  bounds_.resize(rows.blocks());
+  double ceiling = kNoScore;
+  for (size_t index = 0; index < rows.blocks(); ++index) {
+    const RowBlock block{index, rows.bits(index)};
+    if (block.bits == 0) continue;
+    const bool cached = keys_[index].bits[0] == block.bits;
+    bounds_[index] = Bound(cached ? summaries_[0][index] : Summarize(block), request);
+    ceiling = std::max(ceiling, bounds_[index]);
+  }
   double best = kNoScore;
   NodeRow best_row = 0;
-  for (size_t g = 0; g < groups.size(); ++g) {
-    const Candidates::Group& group = groups[(g + (random >> 40)) % groups.size()];
-    if (group.score + 2 * kScorePerResource < best) continue;
-    const size_t size = group.rows.size();
-    bounds_.resize(size);
-    double highest = kNoScore;
-    for (size_t i = 0; i < size; ++i) {
-      bounds_[i] = Bound(Summarize(group.rows[i]), request);
-      highest = std::max(highest, bounds_[i]);
-    }
-    const auto visit = [&](size_t i) {
-      if (group.score + bounds_[i] <= best + kScoreTolerance) return;
-      const Summary& scored = Score(group.rows[i], request, rotation);
-      if (group.score + scored.score <= best + kScoreTolerance) return;
+  const auto search = [&](const Candidates::Group& group) {
+    const auto can_win = [&](double score) { return group.score + score > best + kScoreTolerance; };
+    const auto visit = [&](const RowBlock& block) {
+      if (!can_win(bounds_[block.index]) || !can_win(Bound(Summarize(block), request))) return;
+      const Summary& scored = Score(block, request, rotation);
+      if (!can_win(scored.score)) return;
       best = group.score + scored.score;
       best_row = scored.row;
     };
+    if (!can_win(ceiling)) return;
     // The most promising block goes first, because its score usually excludes all others.
+    const size_t size = group.rows.size();
+    const auto bound_at = [&](size_t i) { return bounds_[group.rows[i].index]; };
     size_t first = random / kBlockRows % size;
-    while (bounds_[first] < highest - kScoreTolerance) first = first + 1 == size ? 0 : first + 1;
-    visit(first);
-    if (group.score + highest <= best + kScoreTolerance) continue;
-    for (size_t i = 0; i < size; ++i) visit(i);
+    for (size_t left = size, i = first; left > 0; --left, i = i + 1 == size ? 0 : i + 1) {
+      if (bound_at(i) > bound_at(first) + kScoreTolerance) first = i;
+      if (bound_at(first) >= ceiling - kScoreTolerance) break;
+    }
+    visit(group.rows[first]);
+    for (size_t i = 0; i < size && can_win(ceiling); ++i) visit(group.rows[i]);
+  };
+  const auto top = std::max_element(groups.begin(), groups.end(),
+                                    [](const auto& a, const auto& b) { return a.score < b.score; });
+  search(*top);
+  for (const Candidates::Group& group : groups) {
+    if (&group != &*top) search(group);
   }
   return best_row;
 }
