@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <deque>
 #include <filesystem>
 
 #include "absl/strings/match.h"
@@ -58,6 +59,33 @@ bool HasNewCapacity(const corev1::NodeStatus& status) {
   };
   return extended(status.capacity()) != extended(status.allocatable());
 }
+
+// The lightweight nodes of a process share one loop, and with it one thread. Only so many of their
+// pods begin in each turn of the loop. Otherwise a burst of pods would make the turns so long that
+// Lease renewals came too late, and the nodes were marked NotReady.
+class PodStartQueue {
+ public:
+  static void Add(UvExecutor* loop, Executor::Task start) {
+    thread_local PodStartQueue queue;
+    if (queue.waiting_.empty()) queue.PostTurn(loop);
+    queue.waiting_.push_back(std::move(start));
+  }
+
+ private:
+  static constexpr int kStartsPerTurn = 100;
+
+  void PostTurn(UvExecutor* loop) {
+    loop->Post([this, loop] {
+      for (int i = 0; i < kStartsPerTurn && !waiting_.empty(); ++i) {
+        std::move(waiting_.front())();
+        waiting_.pop_front();
+      }
+      if (!waiting_.empty()) PostTurn(loop);
+    });
+  }
+
+  std::deque<Executor::Task> waiting_;
+};
 
 }  // namespace
 
@@ -307,6 +335,12 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
       }
       FollowVolumes(uid, *pod);
       pod->stale_volumes = pod->state.has_value();  // While no manager looked.
+      if (options_.lightweight && uv_loop_ != nullptr && !std::exchange(pod->busy, true)) {
+        PodStartQueue::Add(uv_loop_, [this, alive = alive_, uid = uid, waiting = pod] {
+          waiting->busy = false;
+          if (*alive) Look(uid);
+        });
+      }
     }
     if (before != nullptr) {
       ForgetOldImages(before->As<corev1::Pod>(), typed, &pod->memory);

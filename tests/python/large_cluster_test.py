@@ -34,6 +34,14 @@ class LightweightNodeTest(unittest.TestCase):
             self.assertEqual({event["type"] for event in cluster.list("events")
                               if event["source"]["component"] == "kubelet"}, {"Warning"})
 
+    def test_a_burst_of_pods_starts_in_real_time(self):
+        with skiff.Cluster(runtime="fake", nodes=3, lightweight_nodes=True) as cluster:
+            cluster.create(deployment(250))
+            cluster.wait("deployment", "many", "jsonpath={.status.readyReplicas}=250", timeout=SOON)
+            cluster.scale("deployment", "many", 0)
+            cluster.settle()
+            self.assertEqual(cluster.list("pods"), [])
+
     def test_the_limits_are_explained(self):
         for options, words in (
                 ({"nodes": 1001}, "lightweight_nodes allows 50000"),
