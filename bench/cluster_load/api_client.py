@@ -136,7 +136,17 @@ class Client:
             if not ready:
                 raise TimeoutError(f"the server sent nothing for {SILENCE_LIMIT_S} s")
             for descriptor, _ in ready:
-                self._by_descriptor[descriptor].receive()
+                self._receive(self._by_descriptor[descriptor])
+
+    def _receive(self, connection: Connection) -> None:
+        try:
+            connection.receive()
+        except (ConnectionError, ssl.SSLEOFError):
+            if connection not in self._idle:
+                raise
+            # Servers close connections that stay idle while a slow case runs.
+            self._idle[self._idle.index(connection)] = self._connect()
+            self._disconnect(connection)
 
     def send_all(self, requests: Iterable[bytes]) -> float:
         """Keeps one request in flight per connection; returns the seconds that all took."""
@@ -166,13 +176,14 @@ class Client:
         connection.send(request)
 
     def fetch(self, path: str) -> bytes:
-        connection = self._idle[0]
+        connection = self._idle.pop()
         pieces: list[bytes] = []
         ended: list[bool] = []
         connection.on_body = pieces.append
         connection.on_end = lambda: ended.append(True)
         connection.send(encode("GET", path))
         self.run_until(lambda: bool(ended))
+        self._idle.append(connection)
         if connection.status != 200:
             raise RuntimeError(f"GET {path}: {connection.status} {b''.join(pieces)[:500]!r}")
         return b"".join(pieces)
@@ -189,6 +200,9 @@ class Client:
         return watch
 
     def stop(self, watch: Watch) -> None:
-        self._poll.unregister(watch.connection.socket)
-        del self._by_descriptor[watch.connection.socket.fileno()]
-        watch.connection.socket.close()
+        self._disconnect(watch.connection)
+
+    def _disconnect(self, connection: Connection) -> None:
+        self._poll.unregister(connection.socket)
+        del self._by_descriptor[connection.socket.fileno()]
+        connection.socket.close()

@@ -86,8 +86,9 @@ def run_large_cluster(args: argparse.Namespace) -> None:
                                  ("running", "status.phase%21%3DRunning")):
             while client.get(f"{PODS}?limit=1&fieldSelector={unfinished}")["items"]:
                 time.sleep(1)
-            report("figure", {f"pods_{name}_s": time.monotonic() - begin})
-        report("figure", {"peak_memory_mib": skiff.memory_mib("VmHWM"), "cpu_s": skiff.cpu_s()})
+            report("figure", {f"pods_{name}_s": time.monotonic() - begin,
+                              f"pods_{name}_peak_memory_mib": skiff.memory_mib("VmHWM")})
+        report("figure", {"cpu_s": skiff.cpu_s()})
 
 
 def run_short_jobs(args: argparse.Namespace) -> None:
