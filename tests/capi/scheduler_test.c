@@ -1,7 +1,7 @@
 /* A scheduler of the program's own. */
 #include "check.h"
 
-typedef struct counts {
+typedef struct {
   int offers;
   int destroyed;
 } counts;

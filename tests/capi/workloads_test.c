@@ -9,7 +9,7 @@ static const char* const kTrue[] = {"true", NULL};
 
 /* Whether `text` has the words. Frees it. */
 static int had(char* text, const char* words) {
-  const int found = strstr(text, words) != NULL;
+  const int found = text != NULL && strstr(text, words) != NULL;
   if (!found) fprintf(stderr, "no %s in %s\n", words, text != NULL ? text : "(null)");
   skiff_string_free(text);
   return found;

@@ -293,7 +293,8 @@ TEST_CASE("AnObjectOfAnotherKindThanItsKeyIsRefused") {
   Stores stores(EachKindOfStore());
   Txn txn;
   txn.ops.push_back(Op::Put("/pods/default/a", Map("a", "1")));
-  CHECK(absl::IsInvalidArgument(stores.writer.Try(std::move(txn)).status()));
+  const absl::Status status = stores.writer.Try(std::move(txn)).status();
+  CHECK(absl::IsInvalidArgument(status));
 }
 
 TEST_CASE("ClosingEndsWatchesAndRefusesWrites") {
