@@ -16,5 +16,6 @@ SKIFF_LINT_STATUS=0
 /usr/bin/python3 -B tools/lint/run.py || SKIFF_LINT_STATUS=$?
 export SKIFF_LINT_STATUS
 
+# Many tests mostly wait, so three at a time fit two cores.
 cd build
-exec sh ../tests/isolated.sh ctest --output-on-failure -j2 "$@"
+exec sh ../tests/isolated.sh ctest --output-on-failure -j3 "$@"
