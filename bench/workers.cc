@@ -1,13 +1,9 @@
 // Benchmarks with real pods whose work a Python script does: workers.py, metrics.py, traffic.py.
 #include <unistd.h>
 
-#include <fstream>
-#include <sstream>
-
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "bench/bench.h"
+#include "bench/script.h"
 
 namespace skiff::bench {
 namespace {
@@ -19,22 +15,13 @@ constexpr int kSampledPods = 200;
 absl::StatusOr<Result> MeasureByScript(const char* script, const char* name, int count) {
   if (geteuid() != 0) return absl::PermissionDeniedError("real pods need root");
   const Scratch scratch;
-  const std::string log = scratch.path() + "/log";
-  Wait(Spawn({"unshare", "--net", "--mount", "/usr/bin/python3", "-B",
-              absl::StrCat(SKIFF_SOURCE_DIR, "/bench/", script),
-              absl::StrCat(SKIFF_BINARY_DIR, "/skiff"), scratch.path(), name, absl::StrCat(count)},
-             log));
-  std::stringstream output;
-  output << std::ifstream(log).rdbuf();
-  Result result;
-  for (std::string line; std::getline(output, line);) {
-    const std::vector<std::string> words = absl::StrSplit(line, ' ');
-    double value = 0;
-    if (words.size() == 2 && absl::SimpleAtod(words[1], &value)) result.figures[words[0]] = value;
-  }
-  if (result.figures.empty())
-    return absl::InternalError(absl::StrCat(script, " failed:\n", output.str()));
-  return result;
+  const ScriptRun run(
+      script,
+      {"unshare", "--net", "--mount", "/usr/bin/python3", "-B",
+       absl::StrCat(SKIFF_SOURCE_DIR, "/bench/", script), absl::StrCat(SKIFF_BINARY_DIR, "/skiff"),
+       scratch.path(), name, absl::StrCat(count)},
+      scratch);
+  return run.Figures();
 }
 
 }  // namespace
