@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "base/read_file.h"
 #include "base/status.h"
+#include "base/sync_directory.h"
 #include "base/unique_fd.h"
 #include "raft/crc32c.h"
 #include "store/txn_codec.h"
@@ -24,11 +25,6 @@ namespace {
 constexpr size_t kReencryptBatchBytes = 4 << 20;
 
 std::string KeyListPath(const std::string& dir) { return dir + "/ENCRYPTION"; }
-
-absl::Status SyncPath(const std::string& path) {
-  const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  return fd.valid() && fsync(fd.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, path);
-}
 
 std::vector<std::string> ReadKeyList(const std::string& dir) {
   const absl::StatusOr<std::string> text = ReadFileContents(KeyListPath(dir));
@@ -46,7 +42,7 @@ absl::Status WriteKeyList(const std::string& dir, const SecretKeys& keys) {
       fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0) {
     return ErrnoStatus(errno, path);
   }
-  return SyncPath(dir);
+  return SyncDirectory(dir);
 }
 
 absl::Status ReencryptEntry(const SecretKeys& keys, raft::Entry* entry) {
@@ -142,7 +138,7 @@ absl::StatusOr<std::unique_ptr<raft::RocksdbStorage>> OpenEncryptedStorage(
       renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, real.c_str(), RENAME_EXCHANGE) != 0) {
     status = ErrnoStatus(errno, absl::StrCat("exchanging ", copy, " with ", dir));
   }
-  if (status.ok()) SKIFF_RETURN_IF_ERROR(SyncPath(real.parent_path().string()));
+  if (status.ok()) SKIFF_RETURN_IF_ERROR(SyncDirectory(real.parent_path().string()));
   std::filesystem::remove_all(copy, error);
   SKIFF_RETURN_IF_ERROR(Annotate(status, "encrypting the stored Secrets again"));
   return raft::RocksdbStorage::Open(dir, format1);

@@ -29,21 +29,12 @@ bool IsSinceVersion3(absl::string_view key) {
 // as the kind its key names.
 absl::Status CheckOps(const Txn& txn, uint32_t version) {
   for (const Op& op : txn.ops) {
-    if (IsKeyOf(op.key, op.object.get())) {
-      if (version >= 3 || !IsSinceVersion3(op.key)) continue;
-      return absl::FailedPreconditionError(
-          absl::StrCat(op.key.substr(0, op.key.find('/')),
-                       ": a member of the control plane runs an earlier program that does not know "
-                       "this: replace the program of every member first"));
-    }
-    const api::ResourceInfo* resource = ResourceOfKey(op.key);
-    if (resource == nullptr) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("the key ", op.key, " names no resource that is served"));
-    }
-    return absl::InvalidArgumentError(absl::StrCat("the key ", op.key, " is of a ", resource->kind,
-                                                   ", not of a ",
-                                                   op.object->GetDescriptor()->name()));
+    SKIFF_RETURN_IF_ERROR(CheckKeyOf(op));
+    if (version >= 3 || !IsSinceVersion3(op.key)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(op.key.substr(0, op.key.find('/')),
+                     ": a member of the control plane runs an earlier program that does not know "
+                     "this: replace the program of every member first"));
   }
   return absl::OkStatus();
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/sync_directory.h"
 #include "base/unique_fd.h"
 #include "base/varint.h"
 #include "raft/crc32c.h"
@@ -34,11 +35,7 @@ std::string Record(absl::string_view bytes) {
 
 // What a rename in the directory of `path` has done is on disk.
 absl::Status SyncParent(const std::string& path) {
-  std::string parent = std::filesystem::path(path).parent_path().string();
-  if (parent.empty()) parent = ".";
-  const UniqueFd directory(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (directory.valid() && fsync(directory.get()) == 0) return absl::OkStatus();
-  return ErrnoStatus(errno, parent);
+  return SyncDirectory(std::filesystem::path(path).parent_path().string());
 }
 
 // Reads records one by one; errors name the file and where in it.

@@ -110,6 +110,18 @@ bool IsKeyOf(absl::string_view key, const google::protobuf::Message* object) {
          absl::StartsWith(key, Prefix(api::ResourceOfDescriptor(object->GetDescriptor()), ""));
 }
 
+absl::Status CheckKeyOf(const Op& op) {
+  if (IsKeyOf(op.key, op.object.get())) return absl::OkStatus();
+  const api::ResourceInfo* resource = ResourceOfKey(op.key);
+  if (resource == nullptr) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the key ", op.key, " names no resource that is served"));
+  }
+  return absl::InvalidArgumentError(absl::StrCat("the key ", op.key, " is of a ", resource->kind,
+                                                 ", not of a ",
+                                                 op.object->GetDescriptor()->name()));
+}
+
 std::string EncodeOrigin(const EntryOrigin& origin, uint32_t version, uint32_t txn_crc) {
   std::string out(1, version == 1 ? kPlainEntry : kSealedEntry);
   PutVarint(origin.member, &out);

@@ -61,5 +61,7 @@ const api::ResourceInfo* ResourceOfKey(absl::string_view key);
 // Whether an object of that type may stand there, so that whoever reads it can tell its kind from
 // the key. `object` null: whether any may.
 bool IsKeyOf(absl::string_view key, const google::protobuf::Message* object);
+// Returns kInvalidArgument, with the reason, unless IsKeyOf holds for the operation.
+absl::Status CheckKeyOf(const Op& op);
 
 }  // namespace skiff::store

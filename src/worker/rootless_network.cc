@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/file_tree.h"
@@ -55,16 +56,6 @@ std::vector<std::string> CarrierCommand(const std::string& program, int64_t shim
   for (const char* ports : {"-t", "-u", "-T", "-U"}) words.insert(words.end(), {ports, "none"});
   words.push_back(pid);
   return words;
-}
-
-absl::Status MakeSocketPair(UniqueFd* ours, UniqueFd* theirs) {
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return ErrnoStatus(errno, "socketpair");
-  }
-  ours->Reset(ends[0]);
-  theirs->Reset(ends[1]);
-  return absl::OkStatus();
 }
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/records.h"
@@ -47,17 +48,6 @@ absl::Status MakePipe(bool reads, UniqueFd* ours, UniqueFd* theirs) {
   if (pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "pipe");
   theirs->Reset(ends[reads ? 0 : 1]);
   ours->Reset(ends[reads ? 1 : 0]);
-  return absl::OkStatus();
-}
-
-// Between the manager and a process of the pod's.
-absl::Status MakeChannel(UniqueFd* ours, UniqueFd* theirs) {
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return ErrnoStatus(errno, "socketpair");
-  }
-  ours->Reset(ends[0]);
-  theirs->Reset(ends[1]);
   return absl::OkStatus();
 }
 
@@ -263,7 +253,7 @@ absl::StatusOr<SandboxRuntime::Entered> SandboxRuntime::Enter(
   }
   Entered entered;
   UniqueFd channel;
-  SKIFF_RETURN_IF_ERROR(MakeChannel(&entered.keeper, &channel));
+  SKIFF_RETURN_IF_ERROR(MakeSocketPair(&entered.keeper, &channel));
   LimitWaits(entered.keeper, timeout);
   const UniqueFd null(open("/dev/null", O_RDWR | O_CLOEXEC));
   std::vector<int> given;
@@ -345,7 +335,7 @@ absl::StatusOr<StreamEnds> SandboxRuntime::Attach(const std::string& pod_uid,
   const UniqueFd null(open("/dev/null", O_RDWR | O_CLOEXEC));
   if (request.stdout) SKIFF_RETURN_IF_ERROR(MakePipe(/*reads=*/false, &ends.output, &out));
   if (request.stderr) SKIFF_RETURN_IF_ERROR(MakePipe(/*reads=*/false, &ends.error, &err));
-  SKIFF_RETURN_IF_ERROR(MakeChannel(&ends.keeper, &channel));
+  SKIFF_RETURN_IF_ERROR(MakeSocketPair(&ends.keeper, &channel));
   UniqueFd input;
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/mutex.h"
+#include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/head_process.h"
@@ -62,12 +63,9 @@ SubordinateRange ReadSubordinateRange(const std::string& file) {
 // `mapping` is what follows `userns` in head/userns.c.
 absl::StatusOr<UniqueFd> CreateUserNamespace(const std::vector<std::string>& mapping) {
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd shim, LoadHead());
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return ErrnoStatus(errno, "socketpair");
-  }
-  const UniqueFd ours(ends[0]);
-  UniqueFd theirs(ends[1]);
+  UniqueFd ours;
+  UniqueFd theirs;
+  SKIFF_RETURN_IF_ERROR(MakeSocketPair(&ours, &theirs));
   std::vector<std::string> words = {"skiff-head", "userns"};
   words.insert(words.end(), mapping.begin(), mapping.end());
   SKIFF_RETURN_IF_ERROR(RunHead(shim, words, theirs).status());

@@ -63,10 +63,7 @@ std::string WriteQueue::CompareOf(const Precondition& precondition) const {
 absl::StatusOr<PendingWrite> WriteQueue::Prepare(Txn txn) const {
   absl::flat_hash_map<absl::string_view, const Op*> last;
   for (const Op& op : txn.ops) {
-    if (!IsKeyOf(op.key, op.object.get())) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "the key ", op.key, " names no resource that is served, or one of another kind"));
-    }
+    SKIFF_RETURN_IF_ERROR(CheckKeyOf(op));
     last[op.key] = &op;
   }
   std::vector<std::string> ops;
