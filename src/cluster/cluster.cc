@@ -1,6 +1,12 @@
 #include "skiff/cluster.h"
 
+#include "base/notification.h"
+#include "base/status.h"
+#include "cluster/job_result.h"
 #include "cluster/local_cluster.h"
+#include "cluster/log_stream.h"
+#include "cluster/subscription.h"
+#include "cluster/user_client.h"
 
 namespace skiff {
 namespace cluster {

@@ -1,5 +1,10 @@
 // Opens the API of a LocalCluster to HTTP clients, pods and workers.
+#include "absl/strings/str_cat.h"
+#include "apiserver/rest/server.h"
+#include "base/status.h"
 #include "cluster/local_cluster.h"
+#include "cluster/workers/server_leases.h"
+#include "http/bind.h"
 
 namespace skiff::cluster {
 

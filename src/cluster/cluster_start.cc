@@ -1,5 +1,14 @@
 // Assembles the control plane and the nodes of a LocalCluster.
+#include "api/conditions.h"
+#include "apiserver/auth/role_authorizer.h"
+#include "base/status.h"
+#include "cluster/custom_admission.h"
+#include "cluster/custom_scheduler.h"
 #include "cluster/local_cluster.h"
+#include "cluster/network_settings.h"
+#include "cluster/option_checks.h"
+#include "cluster/workers/image_fetch.h"
+#include "http/bind.h"
 
 namespace skiff::cluster {
 
@@ -143,7 +152,7 @@ absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::Ma
   SKIFF_ASSIGN_OR_RETURN(authority_, derived ? ApiAuthorityOfMembers(identity_->authority)
                                              : ApiAuthority(home_->path()));
   SKIFF_ASSIGN_OR_RETURN(JwtKey key, AccountTokenKey(authority_));
-  // Whoever speaks to it in the clear is the admin: that is for this machine alone.
+  // Plain HTTP requests have administrator rights, so pods must not reach such a listener.
   if (!options_.listen.empty()) {
     SKIFF_ASSIGN_OR_RETURN(const ListenAddress where, ParseListen(options_.listen));
     api_in_pods_ = !where.in_the_clear;

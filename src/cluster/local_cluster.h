@@ -2,20 +2,14 @@
 // and cluster_listen.cc opens its API.
 #pragma once
 
-#include <atomic>
-#include <iterator>
-#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "api/conditions.h"
 #include "apiserver/audit/audit_log.h"
-#include "apiserver/auth/role_authorizer.h"
 #include "apiserver/http/transport.h"
 #include "apiserver/metrics/collector.h"
-#include "apiserver/rest/server.h"
-#include "base/notification.h"
-#include "base/status.h"
 #include "base/uv_executor.h"
 #include "cluster/admin.h"
 #include "cluster/api_certificates.h"
@@ -24,37 +18,25 @@
 #include "cluster/api_threads.h"
 #include "cluster/callback.h"
 #include "cluster/control_plane.h"
-#include "cluster/custom_admission.h"
-#include "cluster/custom_scheduler.h"
 #include "cluster/datastore.h"
 #include "cluster/driven_client.h"
 #include "cluster/extensions.h"
 #include "cluster/gate.h"
 #include "cluster/harness.h"
 #include "cluster/home.h"
-#include "cluster/job_result.h"
-#include "cluster/kind_name.h"
 #include "cluster/local_nodes.h"
 #include "cluster/log_sink.h"
-#include "cluster/log_stream.h"
 #include "cluster/member_group.h"
 #include "cluster/members.h"
-#include "cluster/network_settings.h"
 #include "cluster/object_calls.h"
 #include "cluster/objects.h"
 #include "cluster/open_streams.h"
-#include "cluster/option_checks.h"
 #include "cluster/publish_metric.h"
-#include "cluster/subscription.h"
-#include "cluster/user_client.h"
 #include "cluster/virtual_time.h"
 #include "cluster/workers/cluster_nodes.h"
-#include "cluster/workers/image_fetch.h"
 #include "cluster/workers/member_kubelet.h"
-#include "cluster/workers/server_leases.h"
 #include "cluster/workers/worker_routes.h"
 #include "cluster/workloads/workload_calls.h"
-#include "http/bind.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cluster {
