@@ -624,13 +624,14 @@ SKIFF_API void skiff_options_set_permute_order(skiff_options* options, int permu
  * customresourcedefinition-controller, daemonset-controller, deployment-controller,
  * disruption-controller, endpoints-controller, endpointslice-controller,
  * endpointslice-mirroring-controller, ephemeral-volume-controller, event-ttl, garbage-collector,
- * job-controller, local-path-provisioner, local-path-reclaim-controller, namespace-controller,
- * node-controller, node-ipam-controller, persistentvolume-binder-controller,
- * persistentvolume-protection-controller, persistentvolumeclaim-protection-controller,
- * pod-garbage-collector, replicaset-controller, replication-controller, resourcequota-controller,
- * root-ca-certificate-publisher-controller, service-cidr-controller, service-ip-address-controller,
- * service-lb-controller, serviceaccount-controller, serviceaccount-token-controller,
- * statefulset-controller, system-objects-controller, volumeattributesclass-protection-controller.
+ * horizontal-pod-autoscaler, ingress-status-controller, job-controller, local-path-provisioner,
+ * local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
+ * persistentvolume-binder-controller, persistentvolume-protection-controller,
+ * persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,
+ * replication-controller, resourcequota-controller, root-ca-certificate-publisher-controller,
+ * service-cidr-controller, service-ip-address-controller, service-lb-controller,
+ * serviceaccount-controller, serviceaccount-token-controller, statefulset-controller,
+ * system-objects-controller, volumeattributesclass-protection-controller.
  * NULL or "": all run. */
 SKIFF_API void skiff_options_set_controllers_off(skiff_options* options, const char* names);
 

@@ -90,14 +90,15 @@ struct ClusterOptions {
   // clusterrole-aggregation-controller, cronjob-controller, customresourcedefinition-controller,
   // daemonset-controller, deployment-controller, disruption-controller, endpoints-controller,
   // endpointslice-controller, endpointslice-mirroring-controller, ephemeral-volume-controller,
-  // event-ttl, garbage-collector, job-controller, local-path-provisioner,
-  // local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
-  // persistentvolume-binder-controller, persistentvolume-protection-controller,
-  // persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,
-  // replication-controller, resourcequota-controller, root-ca-certificate-publisher-controller,
-  // service-cidr-controller, service-ip-address-controller, service-lb-controller,
-  // serviceaccount-controller, serviceaccount-token-controller, statefulset-controller,
-  // system-objects-controller, volumeattributesclass-protection-controller.
+  // event-ttl, garbage-collector, horizontal-pod-autoscaler, ingress-status-controller,
+  // job-controller, local-path-provisioner, local-path-reclaim-controller, namespace-controller,
+  // node-controller, node-ipam-controller, persistentvolume-binder-controller,
+  // persistentvolume-protection-controller, persistentvolumeclaim-protection-controller,
+  // pod-garbage-collector, replicaset-controller, replication-controller, resourcequota-controller,
+  // root-ca-certificate-publisher-controller, service-cidr-controller,
+  // service-ip-address-controller, service-lb-controller, serviceaccount-controller,
+  // serviceaccount-token-controller, statefulset-controller, system-objects-controller,
+  // volumeattributesclass-protection-controller.
   std::set<std::string> controllers_off;
 
   // The network settings are fixed when the cluster is created. An empty string means the stored
