@@ -49,6 +49,12 @@ class Projects(unittest.TestCase):
             self.assertRegex(listed, line)
         self.assertEqual(self.compose("shop", "logs", "seed"), "seed | hello Ada\n")
         self.assertEqual(self.compose("shop", "logs", "--tail", "0", "seed"), "")
+        # The later polls of -f do not print the old line either.
+        with self.assertRaises(subprocess.TimeoutExpired) as followed:
+            subprocess.run([SKIFF, "compose", "-f", PROJECTS / "shop" / "compose.yaml", "logs",
+                            "-f", "--tail", "0", "seed"],
+                           env=self.environment, capture_output=True, timeout=2, check=False)
+        self.assertFalse(followed.exception.stdout)
 
         # Only the service that has changed is replaced, and the volume keeps its data.
         before = {service: name for name, service in self.pods("shop")}
