@@ -20,7 +20,7 @@ def data_locality(offer: skiff.Offer) -> None:
         local = [node for node in pod.nodes if node.name in holders and node.fits(pod)]
         if local:
             offer.accept(pod, max(local, key=lambda node: node.free["cpu"]))
-    offer.decline("no node that holds the shard has room")
+    offer.decline("no node with the shard has enough CPU")
 
 
 def reader(name: str, shard: str) -> dict[str, Any]:

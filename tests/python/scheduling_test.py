@@ -300,8 +300,8 @@ class CustomSchedulerTest(SchedulingTest):
                                 stdout=subprocess.PIPE).stdout
         self.assertEqual(output.splitlines(), [
             "a-1: node-0", "a-2: node-1", "b-1: node-2",
-            ('b-2: scheduler "data-locality" declined the offered nodes: no node that holds the '
-             "shard has room")])
+            ('b-2: scheduler "data-locality" declined the offered nodes: no node with the '
+             "shard has enough CPU")])
 
 
 if __name__ == "__main__":

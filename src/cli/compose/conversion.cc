@@ -200,7 +200,7 @@ absl::Status CheckUniqueNames(const std::vector<Service>& services) {
 }  // namespace
 
 std::string DnsLabelOf(absl::string_view name) {
-  constexpr size_t kMaxSize = 53;  // It leaves room for a suffix.
+  constexpr size_t kMaxSize = 53;  // A label has at most 63 bytes, including a suffix.
   std::string out = absl::AsciiStrToLower(name);
   absl::c_replace_if(
       out, [](char c) { return !absl::ascii_isalnum(c); }, '-');
