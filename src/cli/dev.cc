@@ -17,13 +17,11 @@
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "cli/commands.h"
+#include "cli/heap.h"
 #include "cli/kubeconfig_file.h"
 #include "cli/running_cluster.h"
 #include "cli/session.h"
 #include "skiff/cluster.h"
-#ifdef SKIFF_TCMALLOC
-#include <gperftools/malloc_extension.h>
-#endif
 
 namespace skiff::cli {
 namespace {
@@ -168,30 +166,6 @@ class Opening {
   std::unique_ptr<Cluster> cluster_ ABSL_GUARDED_BY(mutex_);
 };
 
-#ifdef SKIFF_TCMALLOC
-// What a burst of work took, the allocator would keep for ever. What was not needed for a while
-// goes back to the kernel, in parts: whoever needs pages waits meanwhile.
-class SpareMemory {
- public:
-  void Return() {
-    constexpr size_t kKept = 16 << 20;
-    constexpr size_t kPart = 256 << 20;
-    size_t free = 0;
-    allocator_.GetNumericProperty("tcmalloc.pageheap_free_bytes", &free);
-    const size_t spare = std::min(free, std::exchange(free_, free));
-    if (spare > kKept) allocator_.ReleaseToSystem(std::min(spare - kKept, kPart));
-  }
-
- private:
-  MallocExtension& allocator_ = *MallocExtension::instance();
-  size_t free_ = 0;  // When it was last asked.
-};
-#else
-struct SpareMemory {
-  void Return() {}
-};
-#endif
-
 int AwaitSignal(const sigset_t& signals) {
   SpareMemory memory;
   const timespec pause = {2, 0};
@@ -207,6 +181,8 @@ absl::Status Serve(ClusterOptions options, std::string kubeconfig, bool stop_pod
   sigemptyset(&signals);
   for (const int signal : {SIGTERM, SIGINT, SIGUSR1}) sigaddset(&signals, signal);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+
+  UseHugePagesForLargeHeap();
 
   // Every client is an open file, and a login's limit is low.
   rlimit files{};
