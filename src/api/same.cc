@@ -29,6 +29,7 @@ class Comparer {
   explicit Comparer(absl::Span<const FieldDescriptor* const> but) : but_(but) {}
 
   bool Value(const Plan& plan, const Message& a, const Message& b) const {
+    if (&a == &b) return true;
     if (plan.form == JsonForm::kObject) return Fields(plan, a, b);
     switch (plan.form) {
       case JsonForm::kTime:

@@ -2,6 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/shared_parts.h"
 #include "base/status.h"
 
 namespace skiff::store {
@@ -64,7 +65,8 @@ api::ObjectPtr StateMachine::ApplyOp(Op op, uint64_t revision, std::vector<Event
   if (!put && previous == nullptr) return nullptr;
   api::MessagePtr message = put ? std::move(op.object) : previous->Copy();
   api::MutableMetaOf(message.get())->set_resource_version(absl::StrCat(revision));
-  const api::ObjectPtr object = api::Object::Make(std::move(message));
+  const api::ObjectPtr object =
+      put ? api::MakeWithSharedParts(std::move(message)) : api::Object::Make(std::move(message));
   tree_ = put ? std::move(tree_).With(op.key, object, &previous) : tree_.Without(op.key);
   events->push_back({put ? Event::Type::kPut : Event::Type::kDelete, std::move(op.key), revision,
                      object, std::move(previous)});

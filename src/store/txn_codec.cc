@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "api/custom_kind.h"
 #include "api/json_value.h"
+#include "api/shared_parts.h"
 #include "base/status.h"
 #include "base/varint.h"
 #include "raft/crc32c.h"
@@ -262,7 +263,7 @@ absl::StatusOr<api::ObjectPtr> DecodeRow(absl::string_view key, absl::string_vie
   if (!reader.Varint(&revision)) return Damaged(absl::StrCat("object ", key));
   SKIFF_ASSIGN_OR_RETURN(api::MessagePtr message, DecodeValue(key, reader.rest(), keys));
   api::MutableMetaOf(message.get())->set_resource_version(absl::StrCat(revision));
-  return api::Object::Make(std::move(message));
+  return api::MakeWithSharedParts(std::move(message));
 }
 
 }  // namespace skiff::store

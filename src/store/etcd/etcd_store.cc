@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "api/shared_parts.h"
 #include "base/notification.h"
 #include "base/run_on_loop.h"
 #include "base/shared_slot.h"
@@ -261,7 +262,7 @@ class EtcdStore final : public Store, private Mirror::Listener {
                              DecodeValue(stored.key, stored.value, options_.store.keys));
       api::MutableMetaOf(message.get())
           ->set_resource_version(absl::StrCat(stored.mod_revision + options_.revision_offset));
-      loading_.emplace_back(std::string(stored.key), api::Object::Make(std::move(message)));
+      loading_.emplace_back(std::string(stored.key), api::MakeWithSharedParts(std::move(message)));
     }
     return absl::OkStatus();
   }
