@@ -238,6 +238,9 @@ void ControllerManager::AddGarbageCollector() {
     observed.now = executor_->clock().Now();
     if (object->meta().has_deletion_timestamp()) {
       observed.dependents = OwnedBy(object->meta().uid());
+      observed.owns_any = [this](const api::Object& dependent) {
+        return !OwnedBy(dependent.meta().uid()).empty();
+      };
       observed.owns_waiting = [this](const api::Object& dependent) {
         const std::vector<api::ObjectPtr> owned = OwnedBy(dependent.meta().uid());
         return std::any_of(owned.begin(), owned.end(), [](const api::ObjectPtr& one) {

@@ -61,6 +61,12 @@ bool HasOtherOwner(const api::Object& dependent, const GarbageObserved& observed
   return false;
 }
 
+// The policy for an object that the collector deletes without having to wait for its dependents.
+const char* PolicyByFinalizers(const metav1::ObjectMeta& meta) {
+  if (HasFinalizer(meta, "orphan")) return "Orphan";
+  return HasFinalizer(meta, "foregroundDeletion") ? "Foreground" : "Background";
+}
+
 Plan Foreground(const GarbageObserved& observed) {
   Plan plan;
   plan.apart = true;
@@ -82,7 +88,8 @@ Plan Foreground(const GarbageObserved& observed) {
     // Where each waits for the next one, nobody would ever go.
     if (in_circle) plan.writes.push_back(WithoutBlocking(*dependent));
     client::Write write = client::Write::Delete(*dependent);
-    write.propagation_policy = "Foreground";
+    const bool is_leaf = observed.owns_any != nullptr && !observed.owns_any(*dependent);
+    write.propagation_policy = is_leaf ? PolicyByFinalizers(dependent->meta()) : "Foreground";
     plan.writes.push_back(std::move(write));
   }
   if (!blocked) plan.writes.push_back(WithoutFinalizer(*observed.object, "foregroundDeletion"));
@@ -149,9 +156,7 @@ Plan ReconcileGarbage(const GarbageObserved& observed) {
   }
   client::Write write = client::Write::Delete(*observed.object);
   write.if_revision = observed.object->revision();  // Somebody may own it by now.
-  write.propagation_policy = HasFinalizer(meta, "orphan")               ? "Orphan"
-                             : HasFinalizer(meta, "foregroundDeletion") ? "Foreground"
-                                                                        : "Background";
+  write.propagation_policy = PolicyByFinalizers(meta);
   plan.writes.push_back(std::move(write));
   return plan;
 }

@@ -166,6 +166,32 @@ TEST_CASE("OfTwoOwnersTheOneThatIsGoneIsForgotten") {
   CHECK(left->meta().owner_references(0).name() == "second");
 }
 
+TEST_CASE("OnlyDependentsWithDependentsAreDeletedInTheForeground") {
+  World world;
+  const auto create_busy = [&world](const std::string& name, const api::Object& owner) {
+    auto map = Map(name);
+    OwnedBy(map.get(), owner);
+    map->mutable_metadata()->add_finalizers("example.com/busy");
+    return world.Create(std::move(map));
+  };
+  const api::ObjectPtr root = world.Create(Map("root"));
+  const api::ObjectPtr middle = create_busy("middle", *root);
+  const api::ObjectPtr leaf = create_busy("leaf", *middle);
+  client::Informer maps(world.server(), world.loop(), api::ResourceOf<corev1::ConfigMap>());
+  std::set<std::string> waited;
+  maps.AddHandler([&waited](const api::ObjectPtr&, const api::ObjectPtr& now) {
+    if (now != nullptr && HasFinalizer(now->meta(), "foregroundDeletion")) {
+      waited.insert(now->meta().name());
+    }
+  });
+  maps.Start();
+  world.Settle();
+  world.Delete(*root, "Foreground");
+  world.Pass(absl::Seconds(5));
+  CHECK(world.Get<corev1::ConfigMap>("leaf")->meta().has_deletion_timestamp());
+  CHECK(waited == std::set<std::string>{"root", "middle"});
+}
+
 TEST_CASE("ACircleOfOwnersCanBeDeletedInTheForeground") {
   World world;
   const api::ObjectPtr first = world.Create(Map("first"));

@@ -166,6 +166,7 @@ class World {
   absl::Time now() const { return sim_.clock().Now(); }
   const ControllerManager& manager() const { return *manager_; }
   apiserver::Server* server() { return server_.get(); }
+  Executor* loop() { return loop_.get(); }
   std::string metrics() const { return metrics_.Text(); }
   uint64_t revision() const { return server_->revision(); }
 
