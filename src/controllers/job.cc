@@ -30,8 +30,7 @@ class Round {
   explicit Round(const JobObserved& observed)
       : observed_(observed),
         job_(observed.job->As<batchv1::Job>()),
-        changed_(observed.job->CopyAs<batchv1::Job>()),
-        status_(changed_->mutable_status()),
+        status_(std::make_unique<batchv1::JobStatus>(job_.status())),
         indexed_(job_.spec().completion_mode() == "Indexed"),
         per_index_(indexed_ && job_.spec().has_backoff_limit_per_index()),
         pods_(observed.pods) {
@@ -488,8 +487,10 @@ class Round {
     for (const api::ObjectPtr& pod : to_delete_) {
       plan_.writes.push_back(client::Write::Delete(*pod));
     }
-    if (!api::LooksSame(changed_->status(), job_.status())) {
-      plan_.writes.push_back(client::Write::Update(std::move(changed_), "status"));
+    if (!api::LooksSame(*status_, job_.status())) {
+      auto changed = observed_.job->CopyAs<batchv1::Job>();
+      changed->mutable_status()->Swap(status_.get());
+      plan_.writes.push_back(client::Write::Update(std::move(changed), "status"));
     }
   }
 
@@ -514,8 +515,7 @@ class Round {
 
   const JobObserved& observed_;
   const batchv1::Job& job_;
-  std::unique_ptr<batchv1::Job> changed_;
-  batchv1::JobStatus* const status_;
+  const std::unique_ptr<batchv1::JobStatus> status_;
   const bool indexed_;
   const bool per_index_;
   std::vector<api::ObjectPtr> pods_;
