@@ -31,15 +31,18 @@ void EventRecorder::Record(const api::Object& about, absl::string_view type,
   const std::string group =
       absl::StrCat(about.meta().uid(), "/", about.meta().name(), "/", type, "/", reason, "/");
   std::string key = group + message;
-  const auto alike = std::count_if(recent_.begin(), recent_.end(), [&](const auto& recent) {
-    return recent->group == group && recent->key != key && now - recent->last <= kSameEvent;
+  const size_t hash = std::hash<std::string>()(group);
+  const auto alike = std::count_if(recent_.begin(), recent_.end(), [&](const auto& entry) {
+    const std::shared_ptr<Recent>& recent = entry.second;
+    return entry.first == hash && recent->group == group && recent->key != key &&
+           now - recent->last <= kSameEvent;
   });
   if (alike >= kMostAlike) {
     key = group;
     message = "(combined from similar events): " + message;
   }
-  for (const auto& recent : recent_) {
-    if (recent->key != key || now - recent->last > kSameEvent) continue;
+  for (const auto& [group_hash, recent] : recent_) {
+    if (group_hash != hash || recent->key != key || now - recent->last > kSameEvent) continue;
     recent->last = std::max(recent->last, now);  // The clock may have been set back.
     recent->message = std::move(message);
     ++recent->pending;
@@ -50,7 +53,7 @@ void EventRecorder::Record(const api::Object& about, absl::string_view type,
   recent->group = group;
   recent->message = message;
   recent->last = now;
-  recent_.push_back(recent);
+  recent_.emplace_back(hash, recent);
   if (recent_.size() > kRemembered) recent_.pop_front();
 
   auto event = std::make_unique<corev1::Event>();

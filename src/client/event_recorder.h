@@ -46,7 +46,8 @@ class EventRecorder {
   const std::string manager_;
   const std::string component_;
   const std::string host_;
-  std::deque<std::shared_ptr<Recent>> recent_;
+  // Each with the hash of its group, so that a search reads only the entries that may match.
+  std::deque<std::pair<size_t, std::shared_ptr<Recent>>> recent_;
   uint64_t last_number_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
