@@ -138,6 +138,39 @@ TEST_CASE("OfTwoCreatesAtOnceOneIsToldThatItExists") {
         std::vector<std::string>{"OK", "409 AlreadyExists: configmaps \"a\" already exists"});
 }
 
+TEST_CASE("APodStatusThatLosesARaceIsToldWhy") {
+  SimServer api;
+  const auto pod = api.Create(MakePod("web"));
+  REQUIRE(pod.ok());
+  std::vector<std::string> answers;
+  const auto send = [&](client::Write write) {
+    std::vector<client::Write> writes;
+    writes.push_back(std::move(write));
+    api.server->Write(std::move(writes), {}, api.loop.get(),
+                      [&](auto written) { answers.push_back(Text(written.status())); });
+  };
+  const auto status = [&api](const std::string& message) {
+    auto changed = api.Find<corev1::Pod>("web")->CopyAs<corev1::Pod>();
+    changed->mutable_status()->set_message(message);
+    changed->mutable_spec()->mutable_containers(0)->set_image("ignored");
+    return client::Write::Update(std::move(changed), "status");
+  };
+  send(status("first"));
+  send(status("second"));
+  REQUIRE(api.sim.RunDue());
+  const api::ObjectPtr stored = api.Find<corev1::Pod>("web");
+  CHECK(stored->As<corev1::Pod>().status().message() == "first");
+  CHECK(stored->As<corev1::Pod>().spec().containers(0).image() == "busybox:1.36");
+  send(api.Deletion<corev1::Pod>("web"));
+  send(status("third"));
+  REQUIRE(api.sim.RunDue());
+  const std::string conflict =
+      "409 Conflict: Operation cannot be fulfilled on pods \"web\": the object has been modified; "
+      "please apply your changes to the latest version and try again";
+  CHECK(answers ==
+        std::vector<std::string>{"OK", conflict, "OK", "404 NotFound: pods \"web\" not found"});
+}
+
 TEST_CASE("ACreateThatLosesItsNamespaceIsToldSo") {
   SimServer api;
   REQUIRE(api.Create(Named<corev1::Namespace>("short")).ok());

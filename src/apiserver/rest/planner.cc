@@ -164,6 +164,12 @@ absl::Status CheckShape(const client::Write& write) {
 
 }  // namespace
 
+absl::Status Modified(const api::ResourceInfo& resource, const std::string& name) {
+  return api::Conflict(resource, name,
+                       "the object has been modified; please apply your changes to the latest "
+                       "version and try again");
+}
+
 absl::Status NameIsTaken(const api::Object& object) {
   const absl::Status status = api::AlreadyExists(object.resource(), object.meta().name());
   if (!object.meta().has_deletion_timestamp()) return status;
@@ -567,13 +573,8 @@ absl::StatusOr<api::ObjectPtr> Planner::Current(const client::Write& write,
                          absl::StrCat("Precondition failed: UID in precondition: ", write.uid,
                                       ", UID in object meta: ", old->meta().uid()));
   }
-  if (write.if_revision != 0) {
-    if (write.if_revision != old->revision()) {
-      return api::Conflict(
-          Asked(write), write.name,
-          "the object has been modified; please apply your changes to the latest version and "
-          "try again");
-    }
+  if (write.if_revision != 0 && write.if_revision != old->revision()) {
+    return Modified(Asked(write), write.name);
   }
   return old;
 }

@@ -23,6 +23,8 @@ namespace skiff::apiserver {
 
 // That there is one of that name already; clients go by the text where it is on its way out.
 absl::Status NameIsTaken(const api::Object& object);
+// The conflict of a write that names an outdated resourceVersion.
+absl::Status Modified(const api::ResourceInfo& resource, const std::string& name);
 
 // Whether what is sent to a path of a pod is for the namespace that the path names.
 absl::Status CheckHome(const metav1::ObjectMeta& sent, const client::Write& write);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/codec.h"
@@ -39,6 +40,17 @@ client::Write CopyOf(const client::Write& write) {
   copy.admitted = write.admitted;
   copy.manager = write.manager;
   return copy;
+}
+
+bool IsConditionalPodStatus(const client::Write& write) {
+  if (write.verb != client::Write::Verb::kUpdate || write.subresource != "status" ||
+      write.resource != &api::ResourceOf<corev1::Pod>() || write.object == nullptr ||
+      write.name.empty() || write.name_space.empty()) {
+    return false;
+  }
+  const metav1::ObjectMeta* meta = api::MetaOf(*write.object);
+  uint64_t revision = 0;
+  return meta != nullptr && absl::SimpleAtoi(meta->resource_version(), &revision) && revision != 0;
 }
 
 bool IsNewer(const absl::StatusOr<api::ObjectPtr>& now, const api::Object& before) {
@@ -95,6 +107,8 @@ struct Server::Attempt {
   bool bare = false;
   // A lone create, whose object the first plan takes away: where it was to be.
   bool lone_create = false;
+  // A lone update of a pod's status at a given revision. A second plan could only fail.
+  bool lone_status = false;
   const api::ResourceInfo* resource = nullptr;
   std::string name_space;
   std::string name;
@@ -107,7 +121,7 @@ struct Server::Attempt {
     hooked = std::make_shared<Hooked>();
     if (options.conversions != nullptr) hooked->conversions = options.conversions;
     hooked->latest = options.until;
-    lone_create = false;  // It may be planned again.
+    lone_create = lone_status = false;  // It may be planned again.
   }
 
   // On the way to `done`, what it was made from goes first: `again` may hold what belongs to the
@@ -130,6 +144,10 @@ struct Server::Attempt {
     resource = write.resource == nullptr ? nullptr : &write.resource->stored();
     name = write.name;
     if (writes.size() != 1 || options.dry_run) return;
+    if (options.again == nullptr && IsConditionalPodStatus(write)) {
+      lone_status = true;
+      name_space = write.name_space;
+    }
     if (write.verb != client::Write::Verb::kCreate || !write.subresource.empty()) return;
     const metav1::ObjectMeta* meta = write.object == nullptr ? nullptr : api::MetaOf(*write.object);
     if (meta == nullptr || meta->name().empty() || write.resource == nullptr ||
@@ -261,8 +279,8 @@ void Server::Try(const std::shared_ptr<Attempt>& attempt) {
     const auto& quotas = api::ResourceOf<corev1::ResourceQuota>();
     attempt->lone_create = snapshot->Count(store::Prefix(quotas, attempt->name_space)) == 0;
   }
-  const bool consume =
-      attempt->lone_create || attempt->options.once || attempt->options.again != nullptr;
+  const bool consume = attempt->lone_create || attempt->lone_status || attempt->options.once ||
+                       attempt->options.again != nullptr;
   for (client::Write& write : attempt->writes) {
     if (attempt->hooked != nullptr) {
       attempt->hooked->calls.StartWrite(&write - attempt->writes.data());
@@ -310,7 +328,7 @@ void Server::OnCommitted(const std::shared_ptr<Attempt>& attempt,
   if (!result.ok()) return Finish(attempt, result.status());
   if (!result->applied) {
     // Somebody was faster. Planned anew, it either fits or says exactly what is wrong.
-    if (attempt->lone_create) return Finish(attempt, WhyLost(*attempt));
+    if (attempt->lone_create || attempt->lone_status) return Finish(attempt, WhyLost(*attempt));
     if (!attempt->options.once && ++attempt->tries < kAttempts) return Try(attempt);
     return Finish(attempt, api::Conflict(*attempt->resource, attempt->name,
                                          "too many concurrent writers; try again"));
@@ -343,6 +361,11 @@ void Server::Conclude(const std::shared_ptr<Attempt>& attempt, uint64_t revision
 absl::Status Server::WhyLost(const Attempt& attempt) const {
   const api::ResourceInfo& namespaces = api::ResourceOf<corev1::Namespace>();
   const auto snapshot = store_->snapshot();
+  if (attempt.lone_status) {
+    const std::string key = store::Key(*attempt.resource, attempt.name_space, attempt.name);
+    if (snapshot->Get(key) == nullptr) return api::NotFound(*attempt.resource, attempt.name);
+    return Modified(*attempt.resource, attempt.name);
+  }
   if (attempt.resource->namespaced &&
       snapshot->Get(store::Key(namespaces, "", attempt.name_space)) == nullptr) {
     return api::NotFound(namespaces, attempt.name_space);

@@ -445,6 +445,16 @@ void TakeMeta(const Message& kind, const metav1::ObjectMeta& before, metav1::Obj
 }
 
 void PrepareStatusUpdate(const Env& env, const Message& old, Message* now) {
+  if (now->GetDescriptor() == corev1::Pod::descriptor()) {
+    // The most frequent write of all. It usually repeats the stored spec, which then needs no copy.
+    const auto& before = static_cast<const corev1::Pod&>(old);
+    auto* pod = static_cast<corev1::Pod*>(now);
+    if (!api::LooksSame(pod->spec(), before.spec())) *pod->mutable_spec() = before.spec();
+    metav1::ObjectMeta given;
+    given.Swap(pod->mutable_metadata());
+    TakeMeta(*now, before.metadata(), &given, pod->mutable_metadata());
+    return PreparePodStatus(before, pod);
+  }
   const api::MessagePtr whole(old.New());
   whole->CopyFrom(old);
   if (env.custom != nullptr) {
@@ -454,9 +464,6 @@ void PrepareStatusUpdate(const Env& env, const Message& old, Message* now) {
   }
   TakeMeta(*now, *api::MetaOf(old), api::MutableMetaOf(now), api::MutableMetaOf(whole.get()));
   now->GetReflection()->Swap(now, whole.get());
-  if (now->GetDescriptor() == corev1::Pod::descriptor()) {
-    PreparePodStatus(static_cast<const corev1::Pod&>(old), static_cast<corev1::Pod*>(now));
-  }
   const Preparation* own = FindPreparation(*now);
   if (own != nullptr && own->status != nullptr) own->status(env, old, now);
 }
