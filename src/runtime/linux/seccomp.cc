@@ -19,6 +19,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "runtime/linux/seccomp_ranges.h"
 #include "runtime/linux/seccomp_table.h"
 
 namespace skiff::runtime {
@@ -67,13 +68,35 @@ absl::Status Add(scmp_filter_ctx context, uint32_t action, absl::string_view nam
   return ErrnoStatus(-error, absl::StrCat("system call filter: ", name));
 }
 
-absl::Status AddRules(scmp_filter_ctx context, uint64_t capabilities) {
+// Returns the instructions that allow the table's calls. Those that 32-bit programs also make
+// through socketcall(2) or ipc(2) have no single number, and become rules of `context`.
+absl::StatusOr<std::vector<sock_filter>> AllowTable(scmp_filter_ctx context,
+                                                    uint64_t capabilities) {
+  std::set<uint32_t> own;
+  std::set<uint32_t> narrow;
   for (const SyscallGroup& group : kSyscallGroups) {
     if (!Has(capabilities, group.capability)) continue;
-    for (const absl::string_view name : absl::StrSplit(group.names, ' ')) {
-      SKIFF_RETURN_IF_ERROR(Add(context, SCMP_ACT_ALLOW, name));
+    for (const absl::string_view each : absl::StrSplit(group.names, ' ')) {
+      const std::string name(each);
+      const int own_number = seccomp_syscall_resolve_name(name.c_str());
+      const int narrow_number =
+          seccomp_syscall_resolve_name_arch(kArchitecture.narrow_id, name.c_str());
+      if (own_number >= 0) own.insert(own_number);
+      if (narrow_number >= 0) {
+        narrow.insert(narrow_number);
+      } else if (seccomp_syscall_resolve_name_rewrite(kArchitecture.narrow_id, name.c_str()) >= 0) {
+        SKIFF_RETURN_IF_ERROR(Add(context, SCMP_ACT_ALLOW, name));
+      }
     }
   }
+  SKIFF_ASSIGN_OR_RETURN(std::vector<sock_filter> out, AllowSyscallRanges(kArchitecture.own, own));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<sock_filter> second,
+                         AllowSyscallRanges(kArchitecture.narrow, narrow));
+  out.insert(out.end(), second.begin(), second.end());
+  return out;
+}
+
+absl::Status AddRules(scmp_filter_ctx context, uint64_t capabilities) {
   if (Has(capabilities, CAP_SYS_ADMIN)) {
     SKIFF_RETURN_IF_ERROR(Add(context, SCMP_ACT_ALLOW, "clone"));
     SKIFF_RETURN_IF_ERROR(Add(context, SCMP_ACT_ALLOW, "clone3"));
@@ -150,6 +173,8 @@ absl::StatusOr<std::string> DefaultSeccompFilter(uint64_t capabilities) {
   // no_new_privs is the container's own choice; the head has the right to install a filter without.
   seccomp_attr_set(context.get(), SCMP_FLTATR_CTL_NNP, 0);
   seccomp_attr_set(context.get(), SCMP_FLTATR_CTL_OPTIMIZE, 2);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<sock_filter> table,
+                         AllowTable(context.get(), capabilities));
   SKIFF_RETURN_IF_ERROR(AddRules(context.get(), capabilities));
   const UniqueFd fd(memfd_create("seccomp", MFD_CLOEXEC));
   if (!fd.valid()) return ErrnoStatus(errno, "memfd_create");
@@ -157,7 +182,8 @@ absl::StatusOr<std::string> DefaultSeccompFilter(uint64_t capabilities) {
     return ErrnoStatus(-error, "system call filter");
   }
   const off_t size = lseek(fd.get(), 0, SEEK_END);
-  const std::vector<sock_filter> first = NumberedPart();
+  std::vector<sock_filter> first = NumberedPart();
+  first.insert(first.end(), table.begin(), table.end());
   const size_t at = first.size() * sizeof(sock_filter);
   std::string out(at + static_cast<size_t>(size), '\0');
   std::copy_n(reinterpret_cast<const char*>(first.data()), at, out.data());
