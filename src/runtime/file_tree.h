@@ -29,4 +29,9 @@ absl::Status GiveTreeToGroup(const std::string& dir, gid_t group);
 // Returns whether something is mounted on the path. Does not wait for a network file system.
 bool IsMountRoot(const std::string& path);
 
+// Creates a directory for unrelated, short-lived subdirectories, and asks ext4 to spread them over
+// its block groups (chattr +T). Without a journal, ext4 looks at every recently deleted inode of a
+// group before it allocates one there. Best effort.
+void MakeSpreadDirectory(const std::string& path);
+
 }  // namespace skiff::runtime

@@ -44,6 +44,8 @@ struct Mount {
   int64_t size_bytes = 0;            // For a tmpfs: its limit, 0 for the kernel's.
   bool propagate_from_host = false;  // mountPropagation: HostToContainer
   bool optional = false;             // Left out where a runtime has no place for it.
+  // Instead of a source: a file of the container's own with this content.
+  std::optional<std::string> content = std::nullopt;
 };
 
 // A device node that a container gets and may open.

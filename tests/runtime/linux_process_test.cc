@@ -1,6 +1,8 @@
 // Programs of this machine without an image, under the rules of a pod.
+#include <signal.h>
 #include <sys/stat.h>
 
+#include "runtime/linux/sandbox_watch.h"
 #include "tests/runtime/pod_fixture.h"
 
 namespace skiff::runtime {
@@ -96,6 +98,78 @@ TEST_CASE("PlainProgramsLeaveATerminationMessage") {
   const auto refused = machine.runtime().StartContainer("pod-1", spec);
   CHECK(absl::IsFailedPrecondition(refused.status()));
   CHECK(absl::StrContains(refused.status().message(), "terminationMessagePath"));
+}
+
+TEST_CASE("RootMayWriteToItsOwnDev") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  ContainerSpec spec = Program("echo x > /dev/skiff-test-made && cat /dev/skiff-test-made");
+  spec.uid = 0;
+  CHECK(machine.Run(spec).exit_code == 0);
+  CHECK(machine.Log() == "x\n");
+  CHECK_FALSE(std::filesystem::exists("/dev/skiff-test-made"));
+}
+
+TEST_CASE("PlainProgramsSeeTheMountsBelowDev") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  const std::string file = "/dev/shm/skiff-" + machine.instance();
+  CHECK(machine.Run(Program("echo shared > " + file)).exit_code == 0);
+  CHECK(ReadText(file) == "shared\n");
+  unlink(file.c_str());
+}
+
+TEST_CASE("AMountMayBringItsOwnContent") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  const std::string file = machine.dir() + "/covered";
+  std::ofstream(file) << "of the host\n";
+  ContainerSpec spec = Program("cat " + file);
+  spec.mounts.push_back({.target = file, .content = "inline\n"});
+  CHECK(machine.Run(spec).exit_code == 0);
+  CHECK(machine.Log() == "inline\n");
+  CHECK(ReadText(file) == "of the host\n");
+}
+
+TEST_CASE("PlainProgramsAreHeldToAPidLimit") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  const std::string forks = "for i in 1 2 3 4 5 6 7 8; do sleep 5 & done";
+  CHECK(machine.Run(Program(forks, "free")).exit_code == 0);
+  ContainerSpec spec = Program(forks, "limited");
+  spec.resources.pids = 4;
+  CHECK(machine.Run(spec).exit_code != 0);
+  PodSpec pod = machine.Pod("pod-2");
+  pod.resources.pids = 6;
+  REQUIRE(machine.runtime().StartPod(pod).ok());
+  machine.Start(Program(forks), "pod-2");
+  CHECK(machine.AwaitEnd("main", "pod-2").exit_code != 0);
+}
+
+int64_t ParentOf(int64_t pid) {
+  const std::string status = ReadText(absl::StrCat("/proc/", pid, "/status"));
+  return std::stoll(status.substr(status.find("PPid:") + strlen("PPid:")));
+}
+
+TEST_CASE("PodsSurviveTheirLauncher") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  const auto pod = machine.runtime().StartPod(machine.Pod());
+  REQUIRE(pod.ok());
+  const int64_t launcher = ParentOf(pod->head_pid);
+  CHECK(absl::StrContains(ReadText(absl::StrCat("/proc/", pod->head_pid, "/cmdline")),
+                          machine.dir() + "/pods/pod-1"));
+  const bool runs = absl::StrContains(ReadText(absl::StrCat("/proc/", launcher, "/cmdline")),
+                                      std::string("skiff-head\0launcher", 19));
+  SECTION("when it is killed") {
+    if (runs) REQUIRE(kill(static_cast<pid_t>(launcher), SIGKILL) == 0);
+  }
+  SECTION("when it exits for lack of work") {}
+  if (runs) AwaitExit(static_cast<pid_t>(launcher));
+  CHECK_FALSE(absl::StrContains(ReadText(absl::StrCat("/proc/", ParentOf(pod->head_pid), "/comm")),
+                                "skiff-head"));
+  CHECK(machine.Run(Program("exit 3")).exit_code == 3);
+  CHECK(machine.Run(Program("exit 4"), "pod-2").exit_code == 4);
 }
 
 TEST_CASE("PlainProgramsMakeNoDirectoriesOnTheMachine") {

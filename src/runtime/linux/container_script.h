@@ -18,8 +18,8 @@ namespace skiff::runtime {
 
 // A pod keeps its shim across upgrades of Skiff, and a shim rejects steps that it does not know.
 // The pod's record names the version; a record without one means 1. Version 2 adds the steps
-// pod-shm, image-volume, node and console.
-inline constexpr int kShimVersion = 2;
+// pod-shm, image-volume, node and console, and version 3 overlay-dev.
+inline constexpr int kShimVersion = 3;
 
 // What both kinds of container need to know of their place.
 struct ContainerPlace {
@@ -75,7 +75,9 @@ absl::Status AddSeccompFilter(const ContainerSpec& container, uint64_t mask,
                               SeccompFilters* filters, Script* script);
 
 // The mounts of a `process` container, onto paths that the host has.
-absl::Status AddHostMounts(const ContainerSpec& container, Script* script);
+// `device_layer` is a result of HostDeviceLayer, or empty to copy the host's /dev.
+absl::Status AddHostMounts(const ContainerSpec& container, Script* script,
+                           const std::string& device_layer = "");
 
 void AddEnvironment(const std::vector<std::pair<std::string, std::string>>& env, Script* script);
 

@@ -33,6 +33,8 @@ int WaitFor(pid_t pid) {
 
 constexpr size_t kMostPassed = 6;  // As in head/head.h.
 
+}  // namespace
+
 ssize_t SendWith(const UniqueFd& socket, std::string text, const std::vector<int>& given) {
   alignas(cmsghdr) char control[CMSG_SPACE(kMostPassed * sizeof(int))] = {};
   iovec part{text.data(), text.size()};
@@ -52,8 +54,6 @@ ssize_t SendWith(const UniqueFd& socket, std::string text, const std::vector<int
   }
   return sendmsg(socket.get(), &message, MSG_NOSIGNAL);
 }
-
-}  // namespace
 
 absl::StatusOr<UniqueFd> LoadHead() {
   const UniqueFd writable(memfd_create("skiff-head", MFD_CLOEXEC | MFD_ALLOW_SEALING));

@@ -37,6 +37,9 @@ inline constexpr absl::string_view kUnknownOrder = "err an order that this head 
 absl::StatusOr<std::string> EnterWithoutHead(const UniqueFd& program,
                                              const std::vector<int>& given);
 
+// Sends one message with descriptors, which stay the caller's. Returns as sendmsg(2).
+ssize_t SendWith(const UniqueFd& socket, std::string text, const std::vector<int>& given);
+
 struct HeadMessage {
   std::string text;   // Empty: whoever would speak is gone,
   bool late = false;  // or has said nothing in the time that was set.

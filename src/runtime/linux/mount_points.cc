@@ -48,16 +48,8 @@ bool CreateMountPoint(const std::string& root, const std::string& target) {
          (mknod(file.c_str(), S_IFREG, 0) == 0 && chmod(file.c_str(), 0644) == 0);
 }
 
-}  // namespace
-
-std::string MountPointLayer(const std::string& cache_dir, const std::vector<PlannedMount>& mounts) {
-  std::vector<std::string> targets = {"/proc/", "/sys/", "/dev/"};
-  std::string layer = cache_dir + "/";
-  for (const char* target : kUsualTargets) {
-    const bool needed = NeedsUsualTarget(mounts, target);
-    if (needed) targets.emplace_back(target);
-    layer += needed ? '1' : '0';
-  }
+std::string CreateLayer(const std::string& cache_dir, const std::string& layer,
+                        const std::vector<std::string>& targets) {
   if (access(layer.c_str(), F_OK) == 0) return layer;
   mkdir(cache_dir.c_str(), 0700);
   std::string staging = absl::StrCat(layer, ".XXXXXX");
@@ -68,6 +60,24 @@ std::string MountPointLayer(const std::string& cache_dir, const std::vector<Plan
   // The rename fails if another thread was faster.
   if (!complete || rename(staging.c_str(), layer.c_str()) != 0) RemoveTree(staging).IgnoreError();
   return access(layer.c_str(), F_OK) == 0 ? layer : "";
+}
+
+}  // namespace
+
+std::string MountPointLayer(const std::string& cache_dir, const std::vector<PlannedMount>& mounts) {
+  std::vector<std::string> targets = {"/proc/", "/sys/", "/dev/"};
+  std::string layer = cache_dir + "/";
+  for (const char* target : kUsualTargets) {
+    const bool needed = NeedsUsualTarget(mounts, target);
+    if (needed) targets.emplace_back(target);
+    layer += needed ? '1' : '0';
+  }
+  return CreateLayer(cache_dir, layer, targets);
+}
+
+std::string HostDeviceLayer(const std::string& cache_dir) {
+  const std::string layer = CreateLayer(cache_dir, cache_dir + "/host", {kDefaultTerminationPath});
+  return layer.empty() ? "" : layer + "/dev";
 }
 
 }  // namespace skiff::runtime

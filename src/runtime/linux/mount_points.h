@@ -17,4 +17,10 @@ namespace skiff::runtime {
 // creates its own mount points, as it does for all other targets.
 std::string MountPointLayer(const std::string& cache_dir, const std::vector<PlannedMount>& mounts);
 
+inline constexpr const char* kDefaultTerminationPath = "/dev/termination-log";
+
+// Returns a layer to put over the host's /dev, with a mount point for kDefaultTerminationPath, or
+// "" if it cannot be created.
+std::string HostDeviceLayer(const std::string& cache_dir);
+
 }  // namespace skiff::runtime

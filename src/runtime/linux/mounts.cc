@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "runtime/linux/records.h"
 
 namespace skiff::runtime {
 namespace {
@@ -145,5 +146,16 @@ void AttachMounts(const std::vector<PlannedMount>& mounts, Script* script) {
 }
 
 void AddHostDevices(Script* script) { AddDevicesBelow("/dev", script); }
+
+absl::Status WriteInlineFiles(const std::string& dir, std::vector<Mount>* mounts) {
+  int count = 0;
+  for (Mount& mount : *mounts) {
+    if (!mount.content) continue;
+    mount.source = absl::StrCat(dir, "/file-", count++);
+    SKIFF_RETURN_IF_ERROR(WriteNewRecord(mount.source, *mount.content));
+    if (chmod(mount.source.c_str(), 0644) != 0) return ErrnoStatus(errno, mount.source);
+  }
+  return absl::OkStatus();
+}
 
 }  // namespace skiff::runtime

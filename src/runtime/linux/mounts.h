@@ -48,4 +48,7 @@ void AttachMounts(const std::vector<PlannedMount>& mounts, Script* script);
 // The steps that copy the host's device nodes into the /dev of a privileged container.
 void AddHostDevices(Script* script);
 
+// Writes the file of each mount that has a `content` into `dir`, and makes it the mount's source.
+absl::Status WriteInlineFiles(const std::string& dir, std::vector<Mount>* mounts);
+
 }  // namespace skiff::runtime

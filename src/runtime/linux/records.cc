@@ -1,12 +1,14 @@
 #include "runtime/linux/records.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <filesystem>
+#include <memory>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -107,10 +109,9 @@ int64_t LivingHead(const std::string& dir) {
 
 std::map<std::string, int> LatestAttempts(const std::string& dir) {
   std::map<std::string, int> out;
-  std::error_code ignored;
-  for (const auto& entry : std::filesystem::directory_iterator(dir, ignored)) {
-    const std::string file = entry.path().filename();
-    const std::vector<std::string> parts = absl::StrSplit(file, '.');
+  const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(dir.c_str()), closedir);
+  while (const dirent* entry = entries == nullptr ? nullptr : readdir(entries.get())) {
+    const std::vector<absl::string_view> parts = absl::StrSplit(entry->d_name, '.');
     int attempt = 0;
     if (parts.size() != 3 || (parts[2] != "run" && parts[2] != "exit") ||
         !absl::SimpleAtoi(parts[1], &attempt)) {

@@ -94,6 +94,12 @@ int ShimVersionOf(const std::string& dir) {
 
 absl::Time FromNanos(int64_t nanos) { return absl::FromUnixNanos(nanos); }
 
+absl::Time HeadStartTime(const std::string& dir) {
+  struct stat record;
+  if (stat((dir + "/head.pid").c_str(), &record) != 0) return absl::InfinitePast();
+  return absl::TimeFromTimespec(record.st_mtim);
+}
+
 // As the head is told whose processes a container sees.
 std::string PidsWord(Pids pids, const std::string& target) {
   if (pids == Pids::kTargets) return absl::StrCat("of ", target);
@@ -161,7 +167,9 @@ absl::StatusOr<std::unique_ptr<SandboxRuntime>> SandboxRuntime::Open(SandboxOpti
 
 absl::Status SandboxRuntime::Init() {
   SKIFF_RETURN_IF_ERROR(MakeDirs(options_.state_dir));
+  MakeSpreadDirectory(options_.state_dir);
   for (const std::string& loss : cgroups_.Prepare()) options_.logger.Warning("%s", loss);
+  if (options_.images == nullptr) cgroups_.ShareCountingGroups("skiff/" + options_.instance);
   SKIFF_ASSIGN_OR_RETURN(head_, LoadHead());
   watching_ =
       std::make_unique<Watching>(options_.loop, [this](const std::string& uid) { Tell(uid); });
@@ -253,17 +261,17 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
   SKIFF_RETURN_IF_ERROR(WriteRecord(dir + "/pod", FormatPod(pod)));
   SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod.uid), pod.resources, /*whole=*/false));
   SKIFF_RETURN_IF_ERROR(cgroups_.MakeBare(Group(pod.uid, "head")));
-  const absl::Status spawned = Spawn(pod, dir);
-  if (!spawned.ok()) {
+  const absl::StatusOr<int64_t> head_pid = Spawn(pod, dir);
+  if (!head_pid.ok()) {
     RemovePod(pod.uid).IgnoreError();
-    return spawned;
+    return head_pid.status();
   }
-  SKIFF_ASSIGN_OR_RETURN(PodState state, State(pod.uid));
-  Watch(pod.uid, state.head_pid);
-  return state;
+  Watch(pod.uid, *head_pid);
+  return PodState{pod.uid, *head_pid, /*alive=*/true, HeadStartTime(dir), {}};
 }
 
-absl::Status SandboxRuntime::Spawn(const PodSpec& pod, const std::string& dir) {
+// Returns the PID of the new shim.
+absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::string& dir) {
   unsigned long flags = 0;
   if (name() == "linux") {
     if (!pod.host_network && options_.pod_network) flags |= CLONE_NEWNET;
@@ -290,16 +298,18 @@ absl::Status SandboxRuntime::Spawn(const PodSpec& pod, const std::string& dir) {
   if (pipe2(pipe_fds, O_CLOEXEC) != 0) return ErrnoStatus(errno, "pipe");
   const UniqueFd reader(pipe_fds[0]);
   UniqueFd writer(pipe_fds[1]);
-  SKIFF_ASSIGN_OR_RETURN(const int code,
-                         RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
+  int code = 0;
+  if (name() != "process" || Rootless() || !launcher_.Launch(head_, words, writer)) {
+    SKIFF_ASSIGN_OR_RETURN(code,
+                           RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
+  }
   writer.Reset();
   char text[512];
-  const ssize_t n = read(reader.get(), text, sizeof text);
+  const ssize_t n = TEMP_FAILURE_RETRY(read(reader.get(), text, sizeof text));
   const absl::string_view said(text, n > 0 ? static_cast<size_t>(n) : 0);
-  if (code != 0 || LivingHead(dir) == 0) {
-    return absl::FailedPreconditionError(absl::StrCat("cannot start the pod's sandbox: ", said));
-  }
-  return absl::OkStatus();
+  const int64_t pid = code == 0 ? LivingHead(dir) : 0;
+  if (pid != 0) return pid;
+  return absl::FailedPreconditionError(absl::StrCat("cannot start the pod's sandbox: ", said));
 }
 
 absl::StatusOr<ContainerState> SandboxRuntime::StartContainer(const std::string& pod_uid,
@@ -388,7 +398,6 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   ContainerPlace place;
   place.dir = absl::StrCat(dir, "/", leaf);
   place.group = cgroups_.V2(Group(pod_uid, leaf));
-  place.v1_tasks = cgroups_.V1Tasks(Group(pod_uid, leaf));
   place.mount_points_dir = options_.state_dir + ".mount-points";
   place.cgroup_views = cgroups_.Views();
   place.filters = &filters_;
@@ -398,10 +407,12 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   SKIFF_RETURN_IF_ERROR(MakeDirs(place.dir));
   SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(pod.log_dir, "/", container.name)));
   SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod_uid, leaf), container.resources, /*whole=*/true));
+  place.v1_tasks = cgroups_.V1Tasks(Group(pod_uid, leaf));
   if (devices_ && !container.privileged) {
     SKIFF_RETURN_IF_ERROR(RestrictDevices(*devices_, container, place.group));
   }
   ContainerSpec spec = container;
+  SKIFF_RETURN_IF_ERROR(WriteInlineFiles(place.dir, &spec.mounts));
   const std::string termination = absl::StrCat(place.dir, "/termination");
   SKIFF_RETURN_IF_ERROR(WriteNewRecord(termination, ""));
   chmod(termination.c_str(), 0666);
@@ -511,10 +522,7 @@ absl::StatusOr<PodState> SandboxRuntime::State(const std::string& pod_uid) {
   state.uid = pod_uid;
   state.head_pid = LivingHead(dir);
   state.alive = state.head_pid != 0;
-  struct stat pid_file;
-  if (stat((dir + "/head.pid").c_str(), &pid_file) == 0) {
-    state.started_at = absl::TimeFromTimespec(pid_file.st_mtim);
-  }
+  state.started_at = HeadStartTime(dir);
   for (const auto& [name, attempt] : LatestAttempts(dir)) {
     state.containers.push_back(ReadContainer(pod_uid, name, attempt, state.alive));
   }

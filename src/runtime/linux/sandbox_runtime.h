@@ -24,6 +24,7 @@
 #include "runtime/linux/descriptor_stream.h"
 #include "runtime/linux/devices.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/shim_launcher.h"
 #include "runtime/rootless/id_mapping.h"
 #include "runtime/runtime.h"
 
@@ -115,7 +116,7 @@ class SandboxRuntime final : public Runtime {
                      const absl::Status& why);
   bool IsRunning(const std::string& pod_uid, const std::string& container) const;
   void ForgetAttempts(const PodSpec& pod, const std::string& name, int before);
-  absl::Status Spawn(const PodSpec& pod, const std::string& dir);
+  absl::StatusOr<int64_t> Spawn(const PodSpec& pod, const std::string& dir);
   absl::StatusOr<UniqueFd> FindInside(const std::string& pod_uid, const ContainerState& container);
   absl::StatusOr<std::string> EnterScript(const std::string& pod_uid, const std::string& leaf,
                                           const std::string& oom_score_adj,
@@ -138,6 +139,7 @@ class SandboxRuntime final : public Runtime {
   const SandboxOptions options_;
   Cgroups cgroups_;  // Constant after Init.
   UniqueFd head_;    // The program.
+  ShimLauncher launcher_;
   SeccompFilters filters_;
   std::optional<DeviceFilter> devices_;  // None: the kernel has none.
   std::unique_ptr<Watching> watching_;   // Loop only.

@@ -12,6 +12,7 @@
 #include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
 #include "runtime/linux/container_script.h"
+#include "runtime/linux/mount_points.h"
 #include "runtime/rootless/launch.h"
 
 namespace skiff::runtime {
@@ -28,7 +29,8 @@ bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
 
 // Onto paths that exist: what was made would stay behind on the machine. Only /dev can be given to
 // a container as its own, with all that the machine's has, for the termination message's sake.
-absl::Status AddHostMounts(const ContainerSpec& container, Script* script) {
+absl::Status AddHostMounts(const ContainerSpec& container, Script* script,
+                           const std::string& device_layer) {
   for (size_t i = 0; i < container.mounts.size(); ++i) {
     const Mount& mount = container.mounts[i];
     const bool termination = mount.target == container.termination_message_path;
@@ -36,6 +38,8 @@ absl::Status AddHostMounts(const ContainerSpec& container, Script* script) {
       // As it is.
     } else if (mount.optional) {
       continue;
+    } else if (termination && mount.target == kDefaultTerminationPath && !device_layer.empty()) {
+      script->Step({"overlay-dev", device_layer});
     } else if (termination && fs::path(mount.target).parent_path() == "/dev") {
       script->Step({"own-dev"});
     } else {
@@ -81,7 +85,11 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
       {"trywrite", "/proc/self/oom_score_adj", absl::StrCat(container.resources.oom_score_adj)});
   JoinGroups(place, &script);
   script.Step({"slave"});
-  SKIFF_RETURN_IF_ERROR(AddHostMounts(container, &script));
+  // An overlay costs a tenth of a copy, but it is read-only, and only root may write to /dev
+  // anyway.
+  const bool overlays_dev = uid != 0 && place.shim_version >= 3;
+  SKIFF_RETURN_IF_ERROR(AddHostMounts(container, &script,
+                                      overlays_dev ? HostDeviceLayer(place.mount_points_dir) : ""));
   // The machine's /proc would show every process of the machine.
   script.Step(
       {"mount", "proc", "/proc", "proc", absl::StrCat(MS_NOSUID | MS_NODEV | MS_NOEXEC), ""});

@@ -479,6 +479,42 @@ void die(const char* what) {
   _exit(1);
 }
 
+/* The shim itself. It writes one byte to `ready` once head.pid exists. */
+static _Noreturn void serve_pod(int listener, const char* group_dir, int group, int ready) {
+  /* Away from what a service manager kills together with the process that started it. */
+  if (group >= 0 && !in_group && join_group(group) != 0) die(group_dir);
+  close(group);
+  setsid();
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  /* A pod that is short of memory loses a container, not what holds it. Containers write their own
+   * value, which is higher; without CAP_SYS_RESOURCE this one stays as it is. */
+  int score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+  ssize_t unscored = write(score, "-998", 4);
+  (void)unscored;
+  close(score);
+  int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+  dup2(null, 0);
+  dup2(null, 1);
+  dup2(null, 2);
+  char stat[1024];
+  int fd = open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
+  ssize_t n = read(fd, stat, sizeof stat - 1);
+  close(fd);
+  if (n <= 0) _exit(1);
+  stat[n] = '\0';
+  /* Field 22, counted from after the command's name, which may hold anything. */
+  char* at = strrchr(stat, ')');
+  for (int field = 2; at != NULL && field < 22; ++field) at = strchr(at + 1, ' ');
+  char text[96];
+  snprintf(text, sizeof text, "%d %llu\n", getpid(), at == NULL ? 0 : strtoull(at, NULL, 10));
+  if (write_record("head.pid", text) != 0) _exit(1);
+  ssize_t ignored = write(ready, "r", 1);
+  (void)ignored;
+  close(ready);
+  loop(listener);
+  _exit(0);
+}
+
 /* The process that the manager waits for: makes the namespaces, leaves the head behind, reports it.
  */
 static int boot(const char* dir, unsigned long flags, const char* hostname, const char* group_dir) {
@@ -507,49 +543,26 @@ static int boot(const char* dir, unsigned long flags, const char* hostname, cons
     dprintf(1, "%d\n", pid);
     _exit(0);
   }
-  /* Away from what a service manager kills together with the process that started it. */
-  if (group >= 0 && !in_group && join_group(group) != 0) die(group_dir);
-  close(group);
-  setsid();
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
-  /* A pod that is short of memory loses a container, not what holds it. Containers write their own
-   * value, which is higher; without CAP_SYS_RESOURCE this one stays as it is. */
-  int score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-  ssize_t unscored = write(score, "-998", 4);
-  (void)unscored;
-  close(score);
-  int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-  dup2(null, 0);
-  dup2(null, 1);
-  dup2(null, 2);
-  char stat[1024];
-  int fd = open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
-  ssize_t n = read(fd, stat, sizeof stat - 1);
-  close(fd);
-  if (n <= 0) _exit(1);
-  stat[n] = '\0';
-  /* Field 22, counted from after the command's name, which may hold anything. */
-  char* at = strrchr(stat, ')');
-  for (int field = 2; at != NULL && field < 22; ++field) at = strchr(at + 1, ' ');
-  char text[96];
-  snprintf(text, sizeof text, "%d %llu\n", getpid(), at == NULL ? 0 : strtoull(at, NULL, 10));
-  if (write_record("head.pid", text) != 0) _exit(1);
-  ssize_t ignored = write(ready[1], "r", 1);
-  (void)ignored;
-  close(ready[1]);
   close(ready[0]);
-  loop(listener);
-  return 0;
+  serve_pod(listener, group_dir, group, ready[1]);
+}
+
+void become_shim(const char* dir, const char* group_dir, int group, int ready) {
+  if (chdir(dir) != 0) die(dir);
+  pod_dir = dir;
+  serve_pod(listen_here(), group_dir, group, ready);
 }
 
 /* The words that this program was started with, as /proc shows them. */
 static char* words;
 static size_t words_size;
 
-void forget_words(void) {
+void set_command_line(const char* text, size_t size) {
   memset(words, 0, words_size);
-  strncpy(words, "pause", words_size);
+  memcpy(words, text, size < words_size ? size : words_size);
 }
+
+void forget_words(void) { set_command_line("pause", strlen("pause")); }
 
 int main(int argc, char** argv) {
   words = argv[0];
@@ -557,6 +570,7 @@ int main(int argc, char** argv) {
   /* What the host left open is not a pod's business, nor is this program itself. */
   close_range(3, ~0U, 0);
   if (argc == 2 && strcmp(argv[1], "enter") == 0) return admit_for_another();
+  if (argc == 3 && strcmp(argv[1], "launcher") == 0) return run_launcher();
   if (argc >= 2 && strcmp(argv[1], "userns") == 0) return create_user_namespace(argc - 2, argv + 2);
   if (argc >= 4 && strcmp(argv[1], "guard") == 0) return guard_program(argv[2], argv + 3);
   if ((argc != 6 && argc != 7) || strcmp(argv[1], "pod") != 0) return 2;

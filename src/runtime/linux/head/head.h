@@ -84,6 +84,16 @@ int clone_shared_memory(int space);
 /* `head guard` (guard.c). Returns the exit code. */
 int guard_program(const char* log, char** argv);
 
+/* `head launcher` (launcher.c). Returns the exit code. */
+int run_launcher(void);
+
+/* Makes a child of the launcher the shim of the pod in `dir`. `group` is `group_dir`, opened. It
+ * writes an error to standard error, or one byte to `ready`. */
+_Noreturn void become_shim(const char* dir, const char* group_dir, int group, int ready);
+
+/* Replaces this process's command line, as far as the old one has space. */
+void set_command_line(const char* text, size_t size);
+
 /* Whether the shim runs as an ordinary user (userns.c). */
 extern int rootless;
 

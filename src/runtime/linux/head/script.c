@@ -314,6 +314,18 @@ static int do_console(void) {
   return 0;
 }
 
+/* Mounts an entry of the host's /dev, which is open in `from`, on the same name in /dev. */
+static int bind_device(int from, const char* name) {
+  char path[PATH_MAX];
+  snprintf(path, sizeof path, "/dev/%s", name);
+  int tree =
+      (int)syscall(SYS_open_tree, from, name, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
+  if (tree < 0) return errno == ENOENT ? 0 : fail(path);
+  int moved = (int)syscall(SYS_move_mount, tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH);
+  close(tree);
+  return moved != 0 ? fail(path) : 0;
+}
+
 /* One entry of the machine's /dev, in /dev. What is open in `from` is still the machine's. */
 static int copy_device(int from, const char* name) {
   char path[PATH_MAX];
@@ -335,20 +347,19 @@ static int copy_device(int from, const char* name) {
     return chmod(path, info.st_mode & 07777) != 0 ? fail(path) : 0;
   }
   int made = S_ISDIR(info.st_mode) ? mkdir(path, 0755) : mknod(path, S_IFREG | 0600, 0);
-  if (made != 0) return fail(path);
-  int tree =
-      (int)syscall(SYS_open_tree, from, name, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
-  if (tree < 0) return fail(path);
-  int moved = (int)syscall(SYS_move_mount, tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH);
-  close(tree);
-  return moved != 0 ? fail(path) : 0;
+  return made != 0 ? fail(path) : bind_device(from, name);
 }
 
-/* own-dev: a /dev of this namespace's own that has what the machine's has. */
-static int do_own_dev(void) {
+/* own-dev: a /dev of this namespace's own that has what the machine's has.
+ * overlay-dev LAYER: the same as a read-only overlay with the directory LAYER on top, where the
+ * kernel allows that. Device nodes and links then need no copy. */
+static int do_own_dev(const char* layer) {
   int from = open("/dev", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (from < 0) return fail("/dev");
-  if (mount("tmpfs", "/dev", "tmpfs", MS_NOSUID | MS_STRICTATIME, "mode=755,size=4m") != 0) {
+  int overlaid = layer != NULL && chdir(layer) == 0 &&
+                 mount("overlay", "/dev", "overlay", MS_NOSUID, "lowerdir=.:/dev") == 0;
+  if (!overlaid &&
+      mount("tmpfs", "/dev", "tmpfs", MS_NOSUID | MS_STRICTATIME, "mode=755,size=4m") != 0) {
     return fail("/dev");
   }
   DIR* entries = fdopendir(dup(from));
@@ -356,7 +367,9 @@ static int do_own_dev(void) {
   struct dirent* entry;
   while (result == 0 && (entry = readdir(entries)) != NULL) {
     if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
-    result = copy_device(from, entry->d_name);
+    int type = entry->d_type;
+    if (overlaid && (type == DT_CHR || type == DT_BLK || type == DT_LNK)) continue;
+    result = overlaid ? bind_device(from, entry->d_name) : copy_device(from, entry->d_name);
   }
   if (entries != NULL) closedir(entries);
   close(from);
@@ -606,7 +619,8 @@ static int execute_file_system_step(const char* op, char** w, int n) {
   if (strcmp(op, "device") == 0 && n == 2) return do_device(w);
   if (strcmp(op, "node") == 0 && n == 5) return do_node(w);
   if (strcmp(op, "console") == 0 && n == 0) return do_console();
-  if (strcmp(op, "own-dev") == 0 && n == 0) return do_own_dev();
+  if (strcmp(op, "own-dev") == 0 && n == 0) return do_own_dev(NULL);
+  if (strcmp(op, "overlay-dev") == 0 && n == 1) return do_own_dev(w[0]);
   if (strcmp(op, "try-proc") == 0 && n == 0) {
     /* Refused where parts of the host's /proc are hidden, as inside another container. */
     return mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, ""), 0;
