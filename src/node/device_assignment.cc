@@ -1,5 +1,7 @@
 #include "node/device_assignment.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -108,6 +110,7 @@ absl::StatusOr<PodUnits> TakeUnits(const DeviceConfig& config, const std::string
   for (const auto& [name, paths] : units) {
     for (const std::string& path : paths) absl::StrAppend(&record, name, " ", path, "\n");
   }
+  mkdir(volumes_dir.c_str(), 0700);  // A `process` pod without volumes has none yet.
   SKIFF_RETURN_IF_ERROR(runtime::WriteRecord(volumes_dir + kDeviceRecord, record));
   return units;
 }

@@ -4,19 +4,20 @@
 #include <signal.h>
 
 #include <algorithm>
-#include <deque>
 #include <filesystem>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/same.h"
 #include "api/time.h"
+#include "base/elastic_pool.h"
 #include "base/notification.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "node/local_path_deleter.h"
 #include "node/pod_refusal.h"
 #include "node/pod_spec.h"
+#include "node/pod_start_queue.h"
 #include "node/pod_status.h"
 #include "node/resize.h"
 #include "node/storage_references.h"
@@ -60,33 +61,6 @@ bool HasNewCapacity(const corev1::NodeStatus& status) {
   return extended(status.capacity()) != extended(status.allocatable());
 }
 
-// The lightweight nodes of a process share one loop, and with it one thread. Only so many of their
-// pods begin in each turn of the loop. Otherwise a burst of pods would make the turns so long that
-// Lease renewals came too late, and the nodes were marked NotReady.
-class PodStartQueue {
- public:
-  static void Add(UvExecutor* loop, Executor::Task start) {
-    thread_local PodStartQueue queue;
-    if (queue.waiting_.empty()) queue.PostTurn(loop);
-    queue.waiting_.push_back(std::move(start));
-  }
-
- private:
-  static constexpr int kStartsPerTurn = 100;
-
-  void PostTurn(UvExecutor* loop) {
-    loop->Post([this, loop] {
-      for (int i = 0; i < kStartsPerTurn && !waiting_.empty(); ++i) {
-        std::move(waiting_.front())();
-        waiting_.pop_front();
-      }
-      if (!waiting_.empty()) PostTurn(loop);
-    });
-  }
-
-  std::deque<Executor::Task> waiting_;
-};
-
 }  // namespace
 
 Node::Node(NodeOptions options, client::Client* client, UvExecutor* loop, WorkPool* pool,
@@ -116,8 +90,14 @@ Node::Node(NodeOptions options, client::Client* client, Executor* loop, UvExecut
 Node::~Node() {
   *alive_ = false;
   if (lease_timer_ != 0) loop_->Cancel(lease_timer_);
-  for (auto& [uid, pod] : pods_) {
-    if (pod->wake != 0) loop_->Cancel(pod->wake);
+  for (auto& [uid, pod] : pods_) CancelTimers(*pod);
+}
+
+void Node::CancelTimers(Pod& pod) {
+  if (pod.wake != 0) loop_->Cancel(std::exchange(pod.wake, 0));
+  if (pod.status_timer != 0) loop_->Cancel(std::exchange(pod.status_timer, 0));
+  for (auto& [reference, token] : pod.tokens) {
+    if (token.renewal != 0) loop_->Cancel(std::exchange(token.renewal, 0));
   }
 }
 
@@ -267,8 +247,7 @@ void Node::RemoveForgottenVolumes() {
 
 // A manager may have been killed between a sandbox and its network.
 bool Node::LacksNetwork(const Pod& pod) const {
-  return pod.state && pod.state->alive && pod.ip.empty() &&
-         !pod.object->As<corev1::Pod>().spec().host_network() && NetworkOf(*pod.runtime) != nullptr;
+  return pod.state && pod.state->alive && pod.ip.empty() && HasOwnAddress(pod);
 }
 
 network::PodNetwork* Node::NetworkOf(const runtime::Runtime& runtime) const {
@@ -322,6 +301,10 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     const auto& typed = now->As<corev1::Pod>();
     if (pod->runtime == nullptr) pod->runtime = RuntimeFor(typed);
     if (pod->ip.empty()) pod->ip = typed.status().pod_ip();
+    // The previous kubelet may have started the pod and died before it wrote a status.
+    if (pod->ip.empty() && pod->state && pod->runtime->name() != "fake" && !HasOwnAddress(*pod)) {
+      pod->ip = options_.host_ip;
+    }
     if (pod->runtime == nullptr && before == nullptr) {
       Say(*pod, "Warning", "FailedCreatePodSandBox",
           absl::StrCat("no runtime on this node for RuntimeClass \"",
@@ -392,6 +375,7 @@ void Node::CountedPool::Run(Executor::Task work) {
   WorkPool* pool = node_->shared_pool_;
   std::shared_ptr<ThreadPool> alone;
   if (own_threads_ > 0 && node_->uv_loop_ != nullptr) {
+    if (own_ == nullptr && elastic_) own_ = std::make_unique<ElasticPool>(own_threads_);
     if (own_ == nullptr) own_ = std::make_unique<ThreadPool>(own_threads_);
     pool = own_.get();
   } else if (own_threads_ == kOneEach && node_->uv_loop_ != nullptr) {
@@ -419,7 +403,8 @@ void Node::RunAction(const std::string& uid, std::function<absl::Status()> work,
   const bool own_thread =
       (tears_down && pod->runtime->name() != "fake") ||
       (pod->object != nullptr && HasStorageVolumes(pod->object->As<corev1::Pod>().spec()));
-  CountedPool& pool = own_thread ? hooks_pool_ : pool_;
+  const bool has_shim = pod->runtime->name() == "linux" || pod->runtime->name() == "process";
+  CountedPool& pool = own_thread ? slow_actions_pool_ : has_shim ? shim_actions_pool_ : pool_;
   pool.Run([this, alive = alive_, loop = loop_, uid, runtime = pod->runtime, work = std::move(work),
             then = std::move(then)] {
     absl::Status status = work();
@@ -511,6 +496,7 @@ void Node::Sync(const std::string& uid) {
   if (pod->object == nullptr) {
     if (pod->runtime == nullptr ||
         (pod->removed && (pod->detached || NetworkOf(*pod->runtime) == nullptr))) {
+      CancelTimers(*pod);
       pods_.erase(uid);
       return;
     }
@@ -546,7 +532,7 @@ void Node::Sync(const std::string& uid) {
           "Pod was active on the node longer than the specified deadline");
     }
   }
-  WriteStatus(uid);
+  if (!DelaysStatus(uid, *pod, plan)) WriteStatus(uid);
   // How it ended must be said first: after that nobody knows. The answer leads back here.
   if (plan.action == PodPlan::Action::kRemove && pod->writing) return;
   if (plan.wake_at < absl::InfiniteFuture()) {
@@ -625,15 +611,18 @@ void Node::WriteStatus(const std::string& uid) {
   inputs.pod_ip = pod->ip;
   inputs.host_ip = options_.host_ip;
   inputs.now = loop_->clock().Now();
+  inputs.start_time = pod->start_time;
   corev1::PodStatus status = MakeStatus(typed, inputs);
   if (status.phase() != "Pending") RecordPodStart(*pod);
   // Fields that are set to nothing are no news: the API does not keep them.
-  if (status.SerializeAsString() == typed.status().SerializeAsString() ||
+  if (api::LooksSame(status, typed.status()) ||
       google::protobuf::util::MessageDifferencer::Equivalent(status, typed.status())) {
     return;
   }
   const uint64_t base = pod->object->revision();
-  auto changed = pod->object->CopyAs<corev1::Pod>();
+  auto changed = std::make_unique<corev1::Pod>();
+  *changed->mutable_metadata() = typed.metadata();
+  *changed->mutable_spec() = typed.spec();
   *changed->mutable_status() = std::move(status);
   std::vector<client::Write> writes;
   writes.push_back(client::Write::Update(std::move(changed), "status"));
@@ -676,8 +665,7 @@ void Node::Halt() {
   if (volume_deleter_ != nullptr) volume_deleter_->OnNode(nullptr);
   followed_.clear();
   for (auto& [uid, pod] : pods_) {
-    if (pod->wake != 0) loop_->Cancel(pod->wake);
-    pod->wake = 0;
+    CancelTimers(*pod);
     pod->probers.clear();
     pod->pulls.clear();
   }

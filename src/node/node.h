@@ -7,6 +7,7 @@
 #pragma once
 
 #include <atomic>
+#include <limits>
 #include <map>
 #include <memory>
 #include <set>
@@ -148,9 +149,15 @@ class Node final : public client::NodeApi {
     bool gone = false;       // The API has forgotten it: its last object stays until it has ended.
     bool removed = false;    // Nothing of it is left here but its address,
     bool detached = false;   // and not that either.
-    bool stale_volumes = false;                    // What its volumes show has changed.
-    std::map<std::string, api::ObjectPtr> tokens;  // By their references.
+    bool stale_volumes = false;  // What its volumes show has changed.
+    struct Token {
+      api::ObjectPtr response;
+      Executor::TimerId renewal = 0;
+    };
+    std::map<std::string, Token> tokens;  // By their references.
     Executor::TimerId wake = 0;
+    Executor::TimerId status_timer = 0;        // Set while its first status is delayed.
+    std::optional<absl::Time> start_time;      // When that delay began.
     std::optional<absl::Duration> first_seen;  // By the monotonic clock, until it first runs.
     std::map<std::string, bool> ready;
     // By container, until it starts. Dropping one cancels it.
@@ -239,6 +246,10 @@ class Node final : public client::NodeApi {
                    const corev1::Probe& probe, const corev1::Container& container);
   void OnOpinion(const std::string& uid, const std::string& name, ProbeKind kind,
                  int64_t grace_seconds, bool healthy);
+  // Returns true if the pod's first status is to wait for the step in `plan` (status_delay.cc).
+  bool DelaysStatus(const std::string& uid, Pod& pod, const PodPlan& plan);
+  bool HasOwnAddress(const Pod& pod) const;
+  void CancelTimers(Pod& pod);
   void WriteStatus(const std::string& uid);
   void FinishRemoval(const std::string& uid);
   void Say(const Pod& pod, absl::string_view type, absl::string_view reason,
@@ -311,12 +322,19 @@ class Node final : public client::NodeApi {
     // long as its user likes holds up nobody.
     static constexpr int kOneEach = -1;
     CountedPool(Node* node, int own_threads) : node_(node), own_threads_(own_threads) {}
+    // Has at most that many threads of its own, which exist only while there is work.
+    struct Elastic {
+      int max_threads;
+    };
+    CountedPool(Node* node, Elastic limit)
+        : node_(node), own_threads_(limit.max_threads), elastic_(true) {}
     void Run(Executor::Task work) override;
 
    private:
     Node* const node_;
     const int own_threads_;
-    std::unique_ptr<ThreadPool> own_;
+    const bool elastic_ = false;
+    std::unique_ptr<WorkPool> own_;
   };
 
   Node(NodeOptions options, client::Client* client, Executor* loop, UvExecutor* uv_loop,
@@ -351,6 +369,9 @@ class Node final : public client::NodeApi {
   CountedPool pool_{this, /*own_threads=*/0};
   CountedPool probes_pool_{this, CountedPool::kOneEach};
   CountedPool hooks_pool_{this, CountedPool::kOneEach};
+  // Starts of real pods wait for shims, which must not delay the store's writes on the shared pool.
+  CountedPool shim_actions_pool_{this, CountedPool::Elastic{8}};
+  CountedPool slow_actions_pool_{this, CountedPool::Elastic{std::numeric_limits<int>::max()}};
   CountedPool streams_pool_{this, /*own_threads=*/4};  // Streams that are being opened.
   std::unique_ptr<LocalPathDeleter> volume_deleter_;   // Null until the node has started.
   std::shared_ptr<StatsSampler> sampler_;              // Null until usage is first read.

@@ -17,6 +17,7 @@
 #include "node/resize.h"
 #include "node/storage_references.h"
 #include "node/volumes.h"
+#include "runtime/file_tree.h"
 
 namespace skiff::node {
 namespace {
@@ -240,14 +241,15 @@ void Node::StartSandbox(const std::string& uid) {
   runtime::Runtime* runtime = pod->runtime;
   network::PodNetwork* network = spec.host_network ? nullptr : NetworkOf(*runtime);
   auto address = std::make_shared<std::string>(runtime->name() == "fake" ? "" : options_.host_ip);
+  ResizeMemory resize = pod->memory.resize;
+  if (typed.status().qos_class() == "BestEffort") resize.given.clear();  // It cannot be resized.
   RunAction(
       uid,
       [this, runtime, spec, network, address, volumes_dir = PlacesOf(uid, *pod).volumes_dir,
-       resize = pod->memory.resize]() -> absl::Status {
-        std::error_code error;
+       resize = std::move(resize)]() -> absl::Status {
         if (!volumes_dir.empty()) {
-          std::filesystem::create_directories(options_.state_dir + "/volumes", error);
-          std::filesystem::create_directories(options_.state_dir + "/logs", error);
+          runtime::MakeSpreadDirectory(options_.state_dir + "/volumes");
+          runtime::MakeSpreadDirectory(options_.state_dir + "/logs");
         }
         SKIFF_RETURN_IF_ERROR(KeepResizeRecord(volumes_dir, resize));
         SKIFF_ASSIGN_OR_RETURN(const runtime::PodState state, runtime->StartPod(spec));
@@ -325,15 +327,18 @@ void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
       });
     });
   };
-  FetchReferences(pod->object, ReferencesOf(pod->object->As<corev1::Pod>().spec()),
-                  [this, alive = alive_, object = pod->object, launch,
-                   restarts = plan.attempt > 0](const absl::StatusOr<References>& references) {
-                    if (!*alive || !restarts || !absl::IsUnavailable(references.status())) {
-                      return launch(references);
-                    }
-                    FetchReferences(object, ReferencesForRestart(object->As<corev1::Pod>().spec()),
-                                    launch);
-                  });
+  const auto& typed = pod->object->As<corev1::Pod>();
+  const PodPlaces places = PlacesOf(uid, *pod);
+  FetchReferences(
+      pod->object,
+      places.on_host ? ReferencesOf(MountableSpec(typed, places)) : ReferencesOf(typed.spec()),
+      [this, alive = alive_, object = pod->object, launch,
+       restarts = plan.attempt > 0](const absl::StatusOr<References>& references) {
+        if (!*alive || !restarts || !absl::IsUnavailable(references.status())) {
+          return launch(references);
+        }
+        FetchReferences(object, ReferencesForRestart(object->As<corev1::Pod>().spec()), launch);
+      });
 }
 
 void Node::Postpone(const std::string& uid, const absl::Status& why) {

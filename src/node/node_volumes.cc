@@ -65,7 +65,7 @@ void Node::FetchToken(const api::ObjectPtr& pod, const std::string& name,
   if (known == nullptr || known->runtime == nullptr || known->runtime->name() == "fake") {
     return std::move(done)(api::ObjectPtr());
   }
-  const api::ObjectPtr before = known->tokens[name];
+  const api::ObjectPtr before = known->tokens[name].response;
   if (before != nullptr && loop_->clock().Now() < TokenRenewal(*before)) {
     return std::move(done)(before);
   }
@@ -83,10 +83,12 @@ void Node::FetchToken(const api::ObjectPtr& pod, const std::string& name,
         const api::ObjectPtr token = result.ok() ? result->objects[0] : before;
         // After a restart without a server, the token in the volume still needs renewal.
         if (now != nullptr && (token != nullptr || absl::IsUnavailable(result.status()))) {
-          now->tokens[name] = token;
+          Pod::Token& kept = now->tokens[name];
+          kept.response = token;
+          if (kept.renewal != 0) loop_->Cancel(kept.renewal);
           const absl::Duration used =
               token == nullptr ? kTokenRetry : TokenRenewal(*token) - loop_->clock().Now();
-          loop_->PostAfter(std::max(used, kTokenRetry), [this, alive, uid] {
+          kept.renewal = loop_->PostAfter(std::max(used, kTokenRetry), [this, alive, uid] {
             const PodPtr later = *alive ? Find(uid) : nullptr;
             if (later == nullptr || later->object == nullptr) return;
             later->stale_volumes = true;
@@ -102,7 +104,8 @@ void Node::RefreshVolumes(const std::string& uid) {
   pod->stale_volumes = false;
   pod->busy = true;
   FetchReferences(
-      pod->object, VolumeReferencesOf(pod->object->As<corev1::Pod>().spec()),
+      pod->object,
+      VolumeReferencesOf(MountableSpec(pod->object->As<corev1::Pod>(), PlacesOf(uid, *pod))),
       [this, alive = alive_, uid](const absl::StatusOr<References>& references) {
         const PodPtr now = *alive ? Find(uid) : nullptr;
         if (now == nullptr || !running_) return;

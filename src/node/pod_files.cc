@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -87,6 +88,12 @@ std::string MachineResolvConf(bool host_network) {
       std::all_of(dns.nameservers.begin(), dns.nameservers.end(), IsLoopbackNameserver);
   const std::string upstream = local ? ReadFile("/run/systemd/resolve/resolv.conf") : "";
   return upstream.empty() ? text : upstream;
+}
+
+bool ContainsResolvConf(const corev1::VolumeMount& mount) {
+  const std::filesystem::path dir =
+      (std::filesystem::path("/") / mount.mount_path() / "").lexically_normal();
+  return dir == "/" || dir == "/etc/";
 }
 
 // Empty if it has none.
@@ -191,7 +198,12 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
                                                          const PodPlaces& places) {
   std::vector<runtime::Mount> out;
   if (places.files_dir.empty()) return out;
-  if (mkdir(places.files_dir.c_str(), 0755) != 0 && errno != EEXIST) {
+  // The one file of a `process` container is not worth two directories. A volume on /etc needs a
+  // mount point for it, which is made from the source.
+  const bool is_inline =
+      places.on_host && std::none_of(container.volume_mounts().begin(),
+                                     container.volume_mounts().end(), ContainsResolvConf);
+  if (!is_inline && mkdir(places.files_dir.c_str(), 0755) != 0 && errno != EEXIST) {
     return ErrnoStatus(errno, places.files_dir);
   }
   const bool host = pod.spec().host_network();
@@ -219,11 +231,15 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
                     });
     if (taken || (places.on_host && absl::string_view(file.name) != "resolv.conf")) continue;
     runtime::Mount mount;
-    mount.source = absl::StrCat(places.files_dir, "/", file.name);
     mount.target = file.target;
     mount.optional = places.on_host;  // Nothing is created in the host's file system.
     mount.read_only = container.security_context().read_only_root_filesystem();
-    SKIFF_RETURN_IF_ERROR(Write(mount.source, file.content));
+    if (is_inline) {
+      mount.content = file.content;
+    } else {
+      mount.source = absl::StrCat(places.files_dir, "/", file.name);
+      SKIFF_RETURN_IF_ERROR(Write(mount.source, file.content));
+    }
     out.push_back(std::move(mount));
   }
   return out;

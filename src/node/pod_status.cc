@@ -362,8 +362,9 @@ corev1::PodStatus MakeStatus(const corev1::Pod& pod, const StatusInputs& inputs)
   out.clear_container_statuses();
   out.clear_ephemeral_container_statuses();
   out.set_observed_generation(pod.metadata().generation());
-  *out.mutable_start_time() =
-      before.has_start_time() ? before.start_time() : api::MakeTime(inputs.now);
+  *out.mutable_start_time() = before.has_start_time()
+                                  ? before.start_time()
+                                  : api::MakeTime(inputs.start_time.value_or(inputs.now));
   out.set_host_ip(inputs.host_ip);
   if (!inputs.host_ip.empty()) out.add_host_ips()->set_ip(inputs.host_ip);
   out.set_pod_ip(inputs.pod_ip);

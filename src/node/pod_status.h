@@ -16,6 +16,7 @@ struct StatusInputs {
   std::string pod_ip;
   std::string host_ip;
   absl::Time now;
+  std::optional<absl::Time> start_time;  // For a pod that has none yet; the default is `now`.
 };
 
 // The pod's next status; `pod` has the one before it, from which times of transition and earlier

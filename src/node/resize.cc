@@ -1,24 +1,16 @@
 #include "node/resize.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <filesystem>
-#include <fstream>
 
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "api/containers.h"
 #include "api/json_value.h"
-#include "base/status.h"
-#include "node/volume_files.h"
 
 namespace skiff::node {
 namespace {
 
 constexpr const char* kResizable[] = {"cpu", "memory"};
-constexpr char kResizeRecord[] = "/..resize";  // No volume's name begins with a dot.
 
 api::Quantity AmountIn(const api::ResourceAmounts& amounts, const char* name) {
   const auto found = amounts.find(name);
@@ -133,41 +125,6 @@ std::optional<ResizeDelay> JudgeResize(const corev1::Pod& pod, const api::Resour
                                                 used, ", capacity: ", CountOf(most, name))};
   }
   return std::nullopt;
-}
-
-absl::Status KeepResizeRecord(const std::string& volumes_dir, const ResizeMemory& resize) {
-  if (volumes_dir.empty()) return absl::OkStatus();
-  VolumeFiles files;
-  for (const auto& [name, given] : resize.given) {
-    files["given/" + name] = {given.SerializeAsString(), 0600};
-  }
-  for (const auto& [name, attempt] : resize.ended) {
-    files["ended/" + name] = {absl::StrCat(attempt), 0600};
-  }
-  if (mkdir(volumes_dir.c_str(), 0700) == 0) {
-    if (files.empty()) return absl::OkStatus();  // A new pod has no earlier record to replace.
-  } else if (errno != EEXIST) {
-    return ErrnoStatus(errno, volumes_dir);
-  }
-  return PublishFiles(volumes_dir + kResizeRecord, files, std::nullopt);
-}
-
-ResizeMemory ReadResizeRecord(const std::string& volumes_dir) {
-  ResizeMemory out;
-  if (volumes_dir.empty()) return out;
-  const std::string dir = volumes_dir + kResizeRecord;
-  std::error_code none;
-  for (const auto& entry : std::filesystem::directory_iterator(dir + "/given", none)) {
-    std::ifstream file(entry.path(), std::ios::binary);
-    corev1::ResourceRequirements given;
-    if (given.ParseFromIstream(&file)) out.given[entry.path().filename()] = given;
-  }
-  for (const auto& entry : std::filesystem::directory_iterator(dir + "/ended", none)) {
-    std::ifstream file(entry.path());
-    int attempt = 0;
-    if (file >> attempt) out.ended[entry.path().filename()] = attempt;
-  }
-  return out;
 }
 
 std::string DescribeResize(const corev1::Pod& pod, const std::string& error) {

@@ -1,5 +1,6 @@
 // The record of resize.h on disk: lines "given/CONTAINER BASE64" and "ended/CONTAINER ATTEMPT".
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
@@ -44,9 +45,9 @@ absl::Status KeepResizeRecord(const std::string& volumes_dir, const ResizeMemory
     fields["given/" + name] = absl::Base64Escape(given.SerializeAsString());
   }
   for (const auto& [name, attempt] : resize.ended) fields["ended/" + name] = absl::StrCat(attempt);
-  if (mkdir(volumes_dir.c_str(), 0700) == 0) {
-    if (fields.empty()) return absl::OkStatus();  // A new pod has no earlier record to replace.
-  } else if (errno != EEXIST) {
+  // A new pod has no earlier record to replace.
+  if (fields.empty() && access(volumes_dir.c_str(), F_OK) != 0) return absl::OkStatus();
+  if (mkdir(volumes_dir.c_str(), 0700) != 0 && errno != EEXIST) {
     return ErrnoStatus(errno, volumes_dir);
   }
   return runtime::WriteRecord(volumes_dir + kResizeFile, runtime::FormatFields(fields));

@@ -215,9 +215,9 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
 }
 
 // A `process` container of root gets the ServiceAccount volume only on a path that the host has.
-bool IsUnmountableTokenVolume(const Context& in, const corev1::Volume& volume) {
-  if (!in.places.on_host || geteuid() != 0 ||
-      !absl::StartsWith(volume.name(), "kube-api-access-")) {
+bool IsUnmountableTokenVolume(const corev1::Pod& pod, const PodPlaces& places,
+                              const corev1::Volume& volume) {
+  if (!places.on_host || geteuid() != 0 || !absl::StartsWith(volume.name(), "kube-api-access-")) {
     return false;
   }
   const auto cannot_mount = [&volume](const corev1::Container& container) {
@@ -228,7 +228,7 @@ bool IsUnmountableTokenVolume(const Context& in, const corev1::Volume& volume) {
               access(mount.mount_path().c_str(), F_OK) != 0);
     });
   };
-  const corev1::PodSpec& spec = in.pod.spec();
+  const corev1::PodSpec& spec = pod.spec();
   return spec.ephemeral_containers().empty() &&
          std::all_of(spec.init_containers().begin(), spec.init_containers().end(), cannot_mount) &&
          std::all_of(spec.containers().begin(), spec.containers().end(), cannot_mount);
@@ -238,7 +238,8 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
   const corev1::VolumeSource& source = volume.volume_source();
   const std::string dir = absl::StrCat(in.places.volumes_dir, "/", volume.name());
   if (IsStorageVolume(volume)) return SetUpStorageVolume(in.pod, volume, in.places, in.references);
-  if (in.places.volumes_dir.empty() || IsUnmountableTokenVolume(in, volume)) {
+  if (IsUnmountableTokenVolume(in.pod, in.places, volume)) return dir;
+  if (in.places.volumes_dir.empty()) {
     SKIFF_RETURN_IF_ERROR(FilesOf(in, volume).status());
     return dir;
   }
@@ -320,8 +321,15 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
                                                                const PodPlaces& places,
                                                                const References& references) {
   std::map<std::string, std::string> out;
+  const auto& volumes = pod.spec().volumes();
+  const bool needs_dir =
+      !places.on_host || !std::all_of(volumes.begin(), volumes.end(), [&](const auto& volume) {
+        return IsUnmountableTokenVolume(pod, places, volume);
+      });
   // For no one but root and the pod: there are Secrets in it.
-  if (!places.volumes_dir.empty()) SKIFF_RETURN_IF_ERROR(MakeDir(places.volumes_dir, 0700));
+  if (needs_dir && !places.volumes_dir.empty()) {
+    SKIFF_RETURN_IF_ERROR(MakeDir(places.volumes_dir, 0700));
+  }
   const std::set<std::string> mounted = MountedVolumes(pod.spec());
   for (const corev1::Volume& volume : pod.spec().volumes()) {
     if (!mounted.contains(volume.name())) continue;
@@ -402,6 +410,16 @@ absl::Status UpdateVolumes(const corev1::Pod& pod, const PodPlaces& places,
     if (!updated.ok()) result.Update(MountFailure(volume, updated));
   }
   return result;
+}
+
+corev1::PodSpec MountableSpec(const corev1::Pod& pod, const PodPlaces& places) {
+  corev1::PodSpec spec = pod.spec();
+  for (int i = spec.volumes_size() - 1; i >= 0; --i) {
+    if (IsUnmountableTokenVolume(pod, places, spec.volumes(i))) {
+      spec.mutable_volumes()->DeleteSubrange(i, 1);
+    }
+  }
+  return spec;
 }
 
 std::vector<std::string> VolumeReferencesOf(const corev1::PodSpec& spec) {

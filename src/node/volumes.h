@@ -35,6 +35,10 @@ absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source);
 absl::Status UpdateVolumes(const corev1::Pod& pod, const PodPlaces& places,
                            const References& references);
 
+// Returns the spec without a ServiceAccount volume that no container can mount on this node, so
+// that no token is requested for it.
+corev1::PodSpec MountableSpec(const corev1::Pod& pod, const PodPlaces& places);
+
 // What the pod's volumes hold, as References has it.
 std::vector<std::string> VolumeReferencesOf(const corev1::PodSpec& spec);
 
