@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "api/errors.h"
+#include "base/status.h"
 #include "store/txn_codec.h"
 
 namespace skiff::store::etcd {
