@@ -44,7 +44,7 @@ struct Mount {
   int64_t size_bytes = 0;            // For a tmpfs: its limit, 0 for the kernel's.
   bool propagate_from_host = false;  // mountPropagation: HostToContainer
   bool optional = false;             // Left out where a runtime has no place for it.
-  // Instead of a source: a file of the container's own with this content.
+  // If set, a private file with this content is mounted instead of `source`.
   std::optional<std::string> content = std::nullopt;
 };
 

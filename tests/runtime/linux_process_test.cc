@@ -119,6 +119,15 @@ TEST_CASE("PlainProgramsSeeTheMountsBelowDev") {
   unlink(file.c_str());
 }
 
+TEST_CASE("AMountOnADeviceNodeStaysVisible") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  ContainerSpec spec = Program("stat -c %t:%T /dev/random");
+  spec.mounts = {{"/dev/zero", "/dev/random"}};
+  CHECK(machine.Run(spec).exit_code == 0);
+  CHECK(machine.Log() == "1:5\n");
+}
+
 TEST_CASE("AMountMayBringItsOwnContent") {
   if (!IsRoot()) return;
   Machine machine(/*process=*/true);

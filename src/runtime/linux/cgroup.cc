@@ -266,11 +266,7 @@ absl::Status Cgroups::Make(const std::string& group, const Resources& limits, bo
 absl::Status Cgroups::TryToMake(const std::string& group, const Resources& limits,
                                 bool whole) const {
   SKIFF_RETURN_IF_ERROR(EnableControllers(group));
-  SKIFF_RETURN_IF_ERROR(MakeDirs(V2(group)));
-  for (const auto& [mount, options] : v1_options_) {
-    const bool shared = IsShared(options) && (options != "pids" || limits.pids == 0);
-    SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(mount, "/", shared ? shared_parent_ : group)));
-  }
+  for (const std::string& path : Paths(group)) SKIFF_RETURN_IF_ERROR(MakeDirs(path));
   SKIFF_RETURN_IF_ERROR(LimitV1(group, limits));
   return LimitV2(group, limits, whole);
 }
@@ -336,19 +332,9 @@ absl::Status Cgroups::LimitV2(const std::string& group, const Resources& limits,
 std::vector<std::string> Cgroups::V1Tasks(const std::string& group) const {
   std::vector<std::string> out;
   for (const auto& [mount, options] : v1_options_) {
-    // The nearest group that exists, so that a limit of the pod applies.
-    fs::path path = absl::StrCat(mount, "/", group);
-    const fs::path shared = absl::StrCat(mount, "/", shared_parent_);
-    while (IsShared(options) && path != shared && access(path.c_str(), F_OK) != 0) {
-      path = path.parent_path();
-    }
-    out.push_back(path / "tasks");
+    out.push_back(absl::StrCat(mount, "/", group, "/tasks"));
   }
   return out;
-}
-
-bool Cgroups::IsShared(const std::string& v1_options) const {
-  return !shared_parent_.empty() && (v1_options == "cpuacct" || v1_options == "pids");
 }
 
 absl::Status Cgroups::Kill(const std::string& group) const {
@@ -404,19 +390,14 @@ absl::Status RemoveGroups(const std::string& path) {
 
 }  // namespace
 
-// The v2 group is created first and removed last, so without it nothing is left to remove.
 absl::Status Cgroups::Remove(const std::string& group) const {
-  if (!usable() || (access(V2(group).c_str(), F_OK) != 0 && errno == ENOENT)) {
-    return absl::OkStatus();
-  }
   SKIFF_RETURN_IF_ERROR(Kill(group));
   AwaitEmpty(V2(group));
   // The other hierarchies usually have the same children, which saves listing each.
   const std::vector<std::string> children = ChildGroups(V2(group));
-  const std::vector<std::string> paths = Paths(group);
-  for (auto path = paths.rbegin(); path != paths.rend(); ++path) {
-    for (const std::string& name : children) rmdir(absl::StrCat(*path, "/", name).c_str());
-    SKIFF_RETURN_IF_ERROR(RemoveGroups(*path));
+  for (const std::string& path : Paths(group)) {
+    for (const std::string& name : children) rmdir(absl::StrCat(path, "/", name).c_str());
+    SKIFF_RETURN_IF_ERROR(RemoveGroups(path));
   }
   return absl::OkStatus();
 }

@@ -169,7 +169,6 @@ absl::Status SandboxRuntime::Init() {
   SKIFF_RETURN_IF_ERROR(MakeDirs(options_.state_dir));
   MakeSpreadDirectory(options_.state_dir);
   for (const std::string& loss : cgroups_.Prepare()) options_.logger.Warning("%s", loss);
-  if (options_.images == nullptr) cgroups_.ShareCountingGroups("skiff/" + options_.instance);
   SKIFF_ASSIGN_OR_RETURN(head_, LoadHead());
   watching_ =
       std::make_unique<Watching>(options_.loop, [this](const std::string& uid) { Tell(uid); });
@@ -255,7 +254,9 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
   }
   const std::string dir = Dir(pod.uid);
   if (LivingHead(dir) != 0) return State(pod.uid);
-  SKIFF_RETURN_IF_ERROR(RemoveSandbox(pod.uid, /*with_logs=*/false));  // What a dead one left.
+  if (access(dir.c_str(), F_OK) == 0 || access(cgroups_.V2(Group(pod.uid)).c_str(), F_OK) == 0) {
+    SKIFF_RETURN_IF_ERROR(RemoveSandbox(pod.uid, /*with_logs=*/false));  // What a dead one left.
+  }
   SKIFF_RETURN_IF_ERROR(MakeDirs(dir));
   SKIFF_RETURN_IF_ERROR(MakeDirs(pod.log_dir));
   SKIFF_RETURN_IF_ERROR(WriteRecord(dir + "/pod", FormatPod(pod)));

@@ -511,6 +511,7 @@ static _Noreturn void serve_pod(int listener, const char* group_dir, int group, 
   ssize_t ignored = write(ready, "r", 1);
   (void)ignored;
   close(ready);
+  signal(SIGPIPE, SIG_DFL); /* The launcher ignores it: the reader of `ready` may have died. */
   loop(listener);
   _exit(0);
 }

@@ -31,7 +31,6 @@ static void launch(char* request, size_t size, int reply) {
   pid_t pid = group < 0 ? -1 : clone_into(0, group, &in_group);
   if (pid == 0) {
     (void)signal(SIGCHLD, SIG_DFL);
-    (void)signal(SIGPIPE, SIG_DFL);
     dup2(reply, STDOUT_FILENO);
     dup2(reply, STDERR_FILENO);
     set_command_line(request, size);

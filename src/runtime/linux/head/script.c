@@ -350,14 +350,32 @@ static int copy_device(int from, const char* name) {
   return made != 0 ? fail(path) : bind_device(from, name);
 }
 
-/* own-dev: a /dev of this namespace's own that has what the machine's has.
+/* The layer is named as ".", because its path may contain the separators of mount options. */
+static int mount_overlay_on_dev(const char* layer) {
+  int before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+  int mounted = before >= 0 && chdir(layer) == 0 &&
+                mount("overlay", "/dev", "overlay", MS_NOSUID, "lowerdir=.:/dev") == 0;
+  if (before >= 0 && fchdir(before) != 0) return fail("working directory");
+  close(before);
+  return mounted;
+}
+
+/* An overlay shows neither the mounts in its layers nor their later changes. */
+static int needs_bind(int from, const struct dirent* entry) {
+  struct statx info;
+  if (entry->d_type != DT_CHR && entry->d_type != DT_BLK) return entry->d_type != DT_LNK;
+  return statx(from, entry->d_name, AT_SYMLINK_NOFOLLOW, 0, &info) == 0 &&
+         (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+/* own-dev: a private copy of the host's /dev.
  * overlay-dev LAYER: the same as a read-only overlay with the directory LAYER on top, where the
  * kernel allows that. Device nodes and links then need no copy. */
 static int do_own_dev(const char* layer) {
   int from = open("/dev", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (from < 0) return fail("/dev");
-  int overlaid = layer != NULL && chdir(layer) == 0 &&
-                 mount("overlay", "/dev", "overlay", MS_NOSUID, "lowerdir=.:/dev") == 0;
+  int overlaid = layer == NULL ? 0 : mount_overlay_on_dev(layer);
+  if (overlaid < 0) return -1;
   if (!overlaid &&
       mount("tmpfs", "/dev", "tmpfs", MS_NOSUID | MS_STRICTATIME, "mode=755,size=4m") != 0) {
     return fail("/dev");
@@ -367,8 +385,7 @@ static int do_own_dev(const char* layer) {
   struct dirent* entry;
   while (result == 0 && (entry = readdir(entries)) != NULL) {
     if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
-    int type = entry->d_type;
-    if (overlaid && (type == DT_CHR || type == DT_BLK || type == DT_LNK)) continue;
+    if (overlaid && !needs_bind(from, entry)) continue;
     result = overlaid ? bind_device(from, entry->d_name) : copy_device(from, entry->d_name);
   }
   if (entries != NULL) closedir(entries);
