@@ -322,7 +322,7 @@ class Node final : public client::NodeApi {
     // long as its user likes holds up nobody.
     static constexpr int kOneEach = -1;
     CountedPool(Node* node, int own_threads) : node_(node), own_threads_(own_threads) {}
-    // Has at most that many threads of its own, which exist only while there is work.
+    // Has at most `max_threads` threads of its own, which exist only while there is work.
     struct Elastic {
       int max_threads;
     };

@@ -198,8 +198,8 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
                                                          const PodPlaces& places) {
   std::vector<runtime::Mount> out;
   if (places.files_dir.empty()) return out;
-  // The one file of a `process` container is not worth two directories. A volume on /etc needs a
-  // mount point for it, which is made from the source.
+  // A `process` container needs only resolv.conf. Passing it inline saves two directories, but a
+  // volume on /etc needs a source file to create the mount point from.
   const bool is_inline =
       places.on_host && std::none_of(container.volume_mounts().begin(),
                                      container.volume_mounts().end(), ContainsResolvConf);

@@ -400,7 +400,7 @@ absl::Status UpdateVolumes(const corev1::Pod& pod, const PodPlaces& places,
   if (places.volumes_dir.empty()) return result;
   for (const corev1::Volume& volume : pod.spec().volumes()) {
     const std::string dir = absl::StrCat(places.volumes_dir, "/", volume.name());
-    if (IsStorageVolume(volume)) continue;
+    if (IsStorageVolume(volume) || IsUnmountableTokenVolume(pod, places, volume)) continue;
     if (access(dir.c_str(), F_OK) != 0) continue;  // Not made yet.
     const auto files = FilesOf({pod, places, references}, volume);
     absl::Status updated = files.status();

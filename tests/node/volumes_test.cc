@@ -311,5 +311,26 @@ TEST_CASE("ASubPathDoesNotLeaveItsVolumeByWayOfALink") {
   CHECK_FALSE(fs::exists(StagingDir(pod_dir)));
 }
 
+TEST_CASE("ATokenVolumeThatCannotBeMountedNeedsNoToken") {
+  if (geteuid() != 0) return;
+  Table table(R"({"name":"kube-api-access-abcde",
+                  "projected":{"sources":[{"serviceAccountToken":{"path":"token"}}]}})");
+  corev1::VolumeMount* mount =
+      table.pod.mutable_spec()->mutable_containers(0)->mutable_volume_mounts(0);
+  mount->set_name("kube-api-access-abcde");
+  mount->set_mount_path(table.dir + "/absent");
+  PodPlaces places = table.Places();
+  CHECK(VolumeReferencesOf(MountableSpec(table.pod, places)).size() == 1);
+  places.on_host = true;
+  CHECK(VolumeReferencesOf(MountableSpec(table.pod, places)).empty());
+  CHECK(MakeVolumes(table.pod, places, {}).ok());
+  CHECK_FALSE(fs::exists(places.volumes_dir));
+  // Version 0.1 created the directory all the same.
+  fs::create_directories(places.volumes_dir + "/kube-api-access-abcde");
+  CHECK(UpdateVolumes(table.pod, places, {}).ok());
+  fs::create_directory(mount->mount_path());
+  CHECK(VolumeReferencesOf(MountableSpec(table.pod, places)).size() == 1);
+}
+
 }  // namespace
 }  // namespace skiff::node
