@@ -24,8 +24,8 @@ class HugePageAllocator final : public SysAllocator {
     if (total_bytes_ < kSmallHeapBytes || actual_size == nullptr) {
       return system_->Alloc(size, actual_size, alignment);
     }
-    // tcmalloc has used the previous region by now, and that keeps its huge pages. Without the
-    // advice, khugepaged does not fill in what SpareMemory later releases there.
+    // The previous region is already populated. MADV_NOHUGEPAGE keeps its huge pages, and stops
+    // khugepaged from refilling the ranges that SpareMemory releases.
     if (latest_ != nullptr) madvise(latest_, latest_bytes_, MADV_NOHUGEPAGE);
     const size_t whole_pages = (size + kHugePageBytes - 1) / kHugePageBytes * kHugePageBytes;
     latest_ = whole_pages < size

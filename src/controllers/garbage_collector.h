@@ -30,8 +30,8 @@ struct GarbageObserved {
   // The namespace of the object with that uid; empty if it has none, or there is no such object.
   // Null: nobody names an owner of another namespace.
   std::function<std::string(const std::string& uid)> home_of = nullptr;
-  // Whether the object has dependents. Only then is it deleted in the foreground in its turn, as in
-  // Kubernetes. Null: every object may have some.
+  // Whether the object has dependents. Only a dependent that has some is deleted in the foreground,
+  // as in Kubernetes. Null: every object may have some.
   std::function<bool(const api::Object& object)> owns_any = nullptr;
 };
 

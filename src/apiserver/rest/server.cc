@@ -107,7 +107,7 @@ struct Server::Attempt {
   bool bare = false;
   // A lone create, whose object the first plan takes away: where it was to be.
   bool lone_create = false;
-  // A lone update of a pod's status at a given revision. A second plan could only fail.
+  // A single conditional update of a pod's status. A retry would always conflict.
   bool lone_status = false;
   const api::ResourceInfo* resource = nullptr;
   std::string name_space;
