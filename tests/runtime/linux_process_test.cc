@@ -113,10 +113,13 @@ TEST_CASE("RootMayWriteToItsOwnDev") {
 TEST_CASE("PlainProgramsSeeTheMountsBelowDev") {
   if (!IsRoot()) return;
   Machine machine(/*process=*/true);
-  const std::string file = "/dev/shm/skiff-" + machine.instance();
-  CHECK(machine.Run(Program("echo shared > " + file)).exit_code == 0);
-  CHECK(ReadText(file) == "shared\n");
-  unlink(file.c_str());
+  const std::string volume = machine.dir() + "/volume";
+  std::filesystem::create_directories(volume);
+  std::ofstream(volume + "/key") << "value\n";
+  ContainerSpec spec = Program("cat /dev/pts/key");
+  spec.mounts = {{volume, "/dev/pts"}};
+  CHECK(machine.Run(spec).exit_code == 0);
+  CHECK(machine.Log() == "value\n");
 }
 
 TEST_CASE("AMountOnADeviceNodeStaysVisible") {

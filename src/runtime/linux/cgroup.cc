@@ -266,7 +266,11 @@ absl::Status Cgroups::Make(const std::string& group, const Resources& limits, bo
 absl::Status Cgroups::TryToMake(const std::string& group, const Resources& limits,
                                 bool whole) const {
   SKIFF_RETURN_IF_ERROR(EnableControllers(group));
-  for (const std::string& path : Paths(group)) SKIFF_RETURN_IF_ERROR(MakeDirs(path));
+  SKIFF_RETURN_IF_ERROR(MakeDirs(V2(group)));
+  for (const auto& [mount, options] : v1_options_) {
+    const bool shared = IsShared(options) && (options != "pids" || limits.pids == 0);
+    SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(mount, "/", shared ? shared_parent_ : group)));
+  }
   SKIFF_RETURN_IF_ERROR(LimitV1(group, limits));
   return LimitV2(group, limits, whole);
 }
@@ -332,9 +336,19 @@ absl::Status Cgroups::LimitV2(const std::string& group, const Resources& limits,
 std::vector<std::string> Cgroups::V1Tasks(const std::string& group) const {
   std::vector<std::string> out;
   for (const auto& [mount, options] : v1_options_) {
-    out.push_back(absl::StrCat(mount, "/", group, "/tasks"));
+    // The nearest group that exists, so that a limit of the pod applies.
+    fs::path path = absl::StrCat(mount, "/", group);
+    const fs::path shared = absl::StrCat(mount, "/", shared_parent_);
+    while (IsShared(options) && path != shared && access(path.c_str(), F_OK) != 0) {
+      path = path.parent_path();
+    }
+    out.push_back(path / "tasks");
   }
   return out;
+}
+
+bool Cgroups::IsShared(const std::string& v1_options) const {
+  return !shared_parent_.empty() && (v1_options == "cpuacct" || v1_options == "pids");
 }
 
 absl::Status Cgroups::Kill(const std::string& group) const {

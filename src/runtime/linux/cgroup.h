@@ -35,6 +35,11 @@ class Cgroups {
   // whose programs live in its root.
   std::vector<std::string> Prepare();
 
+  // From now on, a group in a v1 hierarchy that is used only for accounting (cpuacct on its own, or
+  // pids without a limit) is not created, and its processes join `parent` there. Skiff reads usage
+  // from v2.
+  void ShareAccountingGroups(std::string parent) { shared_parent_ = std::move(parent); }
+
   // Makes the group in every hierarchy that is used, with its limits. Idempotent. `whole`: when the
   // OOM killer strikes inside it, everything in it goes, where the kernel can (v2).
   absl::Status Make(const std::string& group, const Resources& limits, bool whole) const;
@@ -87,12 +92,14 @@ class Cgroups {
   absl::Status LimitV1(const std::string& group, const Resources& limits) const;
   absl::Status LimitV2(const std::string& group, const Resources& limits, bool whole) const;
   std::vector<std::string> Paths(const std::string& group) const;
+  bool IsShared(const std::string& v1_options) const;
 
   std::map<std::string, std::string> v1_;  // Controller -> mount point: cpu, cpuacct, memory, pids.
   std::map<std::string, std::string> v1_options_;  // Mount point -> "cpu,cpuacct".
   bool separate_cpuset_ = false;  // cpuset has a v1 hierarchy, which pods see but do not join.
   std::string v2_;                // Mount point.
   std::vector<std::string> v2_controllers_;
+  std::string shared_parent_;  // Empty: every group exists in every hierarchy.
 };
 
 }  // namespace skiff::runtime

@@ -169,6 +169,7 @@ absl::Status SandboxRuntime::Init() {
   SKIFF_RETURN_IF_ERROR(MakeDirs(options_.state_dir));
   MakeSpreadDirectory(options_.state_dir);
   for (const std::string& loss : cgroups_.Prepare()) options_.logger.Warning("%s", loss);
+  if (options_.images == nullptr) cgroups_.ShareAccountingGroups("skiff/" + options_.instance);
   SKIFF_ASSIGN_OR_RETURN(head_, LoadHead());
   watching_ =
       std::make_unique<Watching>(options_.loop, [this](const std::string& uid) { Tell(uid); });
@@ -254,6 +255,10 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
   }
   const std::string dir = Dir(pod.uid);
   if (LivingHead(dir) != 0) return State(pod.uid);
+  {
+    MutexLock lock(&mutex_);
+    stopped_.erase(pod.uid);
+  }
   if (access(dir.c_str(), F_OK) == 0 || access(cgroups_.V2(Group(pod.uid)).c_str(), F_OK) == 0) {
     SKIFF_RETURN_IF_ERROR(RemoveSandbox(pod.uid, /*with_logs=*/false));  // What a dead one left.
   }
@@ -615,8 +620,12 @@ absl::Status SandboxRuntime::RemovePod(const std::string& pod_uid) {
 absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
   SKIFF_RETURN_IF_ERROR(CheckName("pod uid", pod_uid));
   SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
-  // What containers wrote beside their volumes goes; the records of how they ended stay.
   const std::string dir = Dir(pod_uid);
+  if (access(dir.c_str(), F_OK) == 0) {
+    MutexLock lock(&mutex_);
+    stopped_.insert(pod_uid);
+  }
+  // What containers wrote beside their volumes goes; the records of how they ended stay.
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(dir, error)) {
     if (!entry.is_directory(error)) continue;
@@ -696,7 +705,12 @@ absl::Status SandboxRuntime::EndSandbox(const std::string& pod_uid) {
 
 absl::Status SandboxRuntime::RemoveSandbox(const std::string& pod_uid, bool with_logs) {
   const std::string dir = Dir(pod_uid);
-  SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
+  bool stopped = false;
+  {
+    MutexLock lock(&mutex_);
+    stopped = stopped_.erase(pod_uid) > 0;
+  }
+  if (!stopped) SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
   const std::string logs = ReadPod(dir, pod_uid).log_dir;
   if (with_logs && !logs.empty()) SKIFF_RETURN_IF_ERROR(Discard(logs));
   return Discard(dir);

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/base/thread_annotations.h"
@@ -147,6 +148,8 @@ class SandboxRuntime final : public Runtime {
   Mutex mutex_;
   PodChanged listener_ ABSL_GUARDED_BY(mutex_);
   int64_t discarded_ ABSL_GUARDED_BY(mutex_) = 0;  // The last name given in DiscardDir.
+  // Pods whose processes and cgroups StopPod has removed, so that RemovePod need not look for them.
+  std::set<std::string> stopped_ ABSL_GUARDED_BY(mutex_);
   CondVar deleted_;
   int deleting_ ABSL_GUARDED_BY(mutex_) = 0;
 };
