@@ -15,6 +15,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "base/socket_pair.h"
 #include "base/status.h"
 
 extern "C" const char skiff_head_begin[];
@@ -148,12 +149,9 @@ absl::StatusOr<std::string> OrderHead(const std::string& dir, const std::vector<
 
 absl::StatusOr<std::string> EnterWithoutHead(const UniqueFd& program,
                                              const std::vector<int>& given) {
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return ErrnoStatus(errno, "socketpair");
-  }
-  const UniqueFd ours(ends[0]);
-  UniqueFd theirs(ends[1]);
+  UniqueFd ours;
+  UniqueFd theirs;
+  SKIFF_RETURN_IF_ERROR(MakeSocketPair(&ours, &theirs));
   if (SendWith(ours, "enter", given) < 0) return ErrnoStatus(errno, "enter a container");
   SKIFF_RETURN_IF_ERROR(RunHead(program, {"skiff-head", "enter"}, theirs).status());
   theirs.Reset();  // Or a process that was killed would be waited for.
