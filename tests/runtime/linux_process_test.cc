@@ -100,6 +100,13 @@ TEST_CASE("PlainProgramsLeaveATerminationMessage") {
   CHECK(absl::StrContains(refused.status().message(), "terminationMessagePath"));
 }
 
+TEST_CASE("AnOrdinaryUserGetsDevAsAnOverlay") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  machine.Run(Program("grep ' /dev ' /proc/self/mountinfo | tail -1"));
+  CHECK(absl::StrContains(machine.Log(), " - overlay "));
+}
+
 TEST_CASE("RootMayWriteToItsOwnDev") {
   if (!IsRoot()) return;
   Machine machine(/*process=*/true);
@@ -171,13 +178,11 @@ TEST_CASE("PodsSurviveTheirLauncher") {
   const int64_t launcher = ParentOf(pod->head_pid);
   CHECK(absl::StrContains(ReadText(absl::StrCat("/proc/", pod->head_pid, "/cmdline")),
                           machine.dir() + "/pods/pod-1"));
-  const bool runs = absl::StrContains(ReadText(absl::StrCat("/proc/", launcher, "/cmdline")),
-                                      std::string("skiff-head\0launcher", 19));
-  SECTION("when it is killed") {
-    if (runs) REQUIRE(kill(static_cast<pid_t>(launcher), SIGKILL) == 0);
-  }
+  REQUIRE(absl::StrContains(ReadText(absl::StrCat("/proc/", launcher, "/cmdline")),
+                            std::string("skiff-head\0launcher", 19)));
+  SECTION("when it is killed") { REQUIRE(kill(static_cast<pid_t>(launcher), SIGKILL) == 0); }
   SECTION("when it exits for lack of work") {}
-  if (runs) AwaitExit(static_cast<pid_t>(launcher));
+  AwaitExit(static_cast<pid_t>(launcher));
   CHECK_FALSE(absl::StrContains(ReadText(absl::StrCat("/proc/", ParentOf(pod->head_pid), "/comm")),
                                 "skiff-head"));
   CHECK(machine.Run(Program("exit 3")).exit_code == 3);
