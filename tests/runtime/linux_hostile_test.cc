@@ -153,7 +153,9 @@ TEST_CASE("ContainerEndsThoughAnotherWritesInItsName") {
   spec = Machine::Shell(flood, "other");
   spec.mounts = {{volume, "/volume"}};
   machine.Start(spec);
-  for (int i = 0; i < 1000 && machine.RawLog().empty(); ++i) poll(nullptr, 0, 10);
+  // Reading the log could take until the writers have finished, because it grows as fast.
+  const std::string log = machine.dir() + "/logs/pod-1/main/0.log";
+  for (int i = 0; i < 1000 && std::filesystem::is_empty(log); ++i) poll(nullptr, 0, 10);
   REQUIRE(machine.runtime().KillContainer("pod-1", "main").ok());
   CHECK(machine.AwaitEnd().exit_code == 137);
   // Nobody reads that pipe any more.
