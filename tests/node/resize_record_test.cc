@@ -1,8 +1,8 @@
 // The resize record on disk, in its current form and in that of version 0.1.
 #include <catch2/catch.hpp>
+#include <cstdlib>
 
 #include "node/resize.h"
-#include "node/volume_files.h"
 #include "tests/node/node_world.h"
 
 namespace skiff::node {
@@ -33,15 +33,15 @@ TEST_CASE("TheResizeRecordIsReadBack") {
 
 TEST_CASE("TheResizeRecordOfTheFirstReleaseHoldsUntilItIsReplaced") {
   const NodeWorld world;
-  // As KeepResizeRecord wrote it in version 0.1.
-  const VolumeFiles files = {{"given/main", {TwoCpus().SerializeAsString(), 0600}},
-                             {"given/plain", {"", 0600}},
-                             {"ended/main", {"3", 0600}}};
-  REQUIRE(PublishFiles(world.dir() + "/..resize", files, std::nullopt).ok());
-  CheckTwoCpusAndAnEnd(ReadResizeRecord(world.dir()));
-  REQUIRE(KeepResizeRecord(world.dir(), {}).ok());
-  CHECK(ReadResizeRecord(world.dir()).given.empty());
-  CHECK(ReadResizeRecord(world.dir()).ended.empty());
+  // The archive holds what KeepResizeRecord of b2778ff wrote.
+  const std::string unpack =
+      "tar -xzf " SKIFF_SOURCE_DIR "/tests/node/data/resize-b2778ff.tar.gz -C " + world.dir();
+  REQUIRE(std::system(unpack.c_str()) == 0);
+  const std::string dir = world.dir() + "/pod";
+  CheckTwoCpusAndAnEnd(ReadResizeRecord(dir));
+  REQUIRE(KeepResizeRecord(dir, {}).ok());
+  CHECK(ReadResizeRecord(dir).given.empty());
+  CHECK(ReadResizeRecord(dir).ended.empty());
 }
 
 }  // namespace
