@@ -5,11 +5,12 @@
 #include <linux/fs.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
-#include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -32,12 +33,29 @@ UniqueFd OpenDir(int parent, const char* name) {
   return UniqueFd(openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
 }
 
-// Device numbers cannot tell, because a bind mount may have the number of its parent.
-bool IsMountRootAt(int parent, const char* name) {
+struct FileFacts {
+  FileId id;
+  bool is_dir = false;
+  bool is_mount_root = false;  // Device numbers cannot tell: a bind mount may have its parent's.
+};
+
+// Does not follow a link or wait for a network file system. Sets errno on failure.
+std::optional<FileFacts> Inspect(int parent, const char* name) {
   constexpr int kFlags = AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
   struct statx info;
-  return statx(parent, name, kFlags, 0, &info) == 0 &&
-         (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+  // A FUSE mount of another user refuses every field, but still shows that it is a mount.
+  if (statx(parent, name, kFlags, STATX_TYPE | STATX_INO, &info) != 0 &&
+      (errno != EACCES || statx(parent, name, kFlags, 0, &info) != 0)) {
+    return std::nullopt;
+  }
+  return FileFacts{{makedev(info.stx_dev_major, info.stx_dev_minor), info.stx_ino},
+                   S_ISDIR(info.stx_mode),
+                   (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0};
+}
+
+bool IsMountRootAt(int parent, const char* name) {
+  const std::optional<FileFacts> facts = Inspect(parent, name);
+  return facts.has_value() && facts->is_mount_root;
 }
 
 // Goes through a tree with no more than a few descriptors at a time: back up by "..", after a look
@@ -50,14 +68,16 @@ class TreeWalk {
   // False: `root` is no directory, or directories were moved meanwhile, and not all was seen.
   bool Walk(const char* root) {
     UniqueFd at = OpenDir(AT_FDCWD, root);
-    if (!at.valid()) return false;
-    for (std::vector<Level> way = {Enter(at.get())}; !way.empty();) {
+    const std::optional<FileFacts> top = Inspect(at.get(), "");
+    if (!top.has_value()) return false;
+    for (std::vector<Level> way = {Enter(at.get(), top->id)}; !way.empty();) {
       Level& here = way.back();
       if (!here.below.empty()) {
         UniqueFd next = OpenDir(at.get(), here.below.back().c_str());
-        if (next.valid() && !IsMountRootAt(next.get(), "")) {
+        const std::optional<FileFacts> facts = Inspect(next.get(), "");
+        if (facts.has_value() && !facts->is_mount_root) {
           at = std::move(next);
-          way.push_back(Enter(at.get()));
+          way.push_back(Enter(at.get(), facts->id));
         } else {
           here.below.pop_back();
         }
@@ -66,8 +86,8 @@ class TreeWalk {
       way.pop_back();
       if (way.empty()) break;
       at = OpenDir(at.get(), "..");
-      struct stat info;
-      if (!at.valid() || fstat(at.get(), &info) != 0 || IdOf(info) != way.back().id) return false;
+      const std::optional<FileFacts> parent = Inspect(at.get(), "");
+      if (!parent.has_value() || parent->id != way.back().id) return false;
       Left(at.get(), way.back().below.back());
       way.back().below.pop_back();
     }
@@ -75,7 +95,7 @@ class TreeWalk {
   }
 
   // Everything but the root, directories before what is in them.
-  virtual void Visit(int parent, const char* name, const struct stat& info) = 0;
+  virtual void Visit(int parent, const char* name, bool is_dir) = 0;
   // All below that directory was visited.
   virtual void Left(int /*parent*/, const std::string& /*name*/) {}
   // Called instead of Visit for a directory on which something is mounted.
@@ -87,24 +107,31 @@ class TreeWalk {
     std::vector<std::string> below;  // Directories still to be entered; the last one is next.
   };
 
-  Level Enter(int dir) {
-    Level out;
-    struct stat info;
-    if (fstat(dir, &info) == 0) out.id = IdOf(info);
-    const std::unique_ptr<DIR, int (*)(DIR*)> entries(fdopendir(dup(dir)), closedir);
-    while (const dirent* entry = entries == nullptr ? nullptr : readdir(entries.get())) {
-      const absl::string_view name = entry->d_name;
-      if (name == "." || name == "..") continue;
-      const bool may_be_dir = entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN;
-      if (may_be_dir && IsMountRootAt(dir, entry->d_name)) {
-        SkippedMount(entry->d_name);
-        continue;
+  Level Enter(int dir, FileId id) {
+    Level out{id, {}};
+    alignas(dirent64) char entries[16384];
+    for (ssize_t size; (size = getdents64(dir, entries, sizeof entries)) > 0;) {
+      for (ssize_t at = 0; at < size;) {
+        const auto* entry = reinterpret_cast<const dirent64*>(entries + at);
+        at += entry->d_reclen;
+        if (VisitEntry(dir, entry->d_name, entry->d_type)) out.below.emplace_back(entry->d_name);
       }
-      if (fstatat(dir, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) != 0) continue;
-      Visit(dir, entry->d_name, info);
-      if (S_ISDIR(info.st_mode)) out.below.emplace_back(name);
     }
     return out;
+  }
+
+  // Returns whether the entry is a directory to enter.
+  bool VisitEntry(int dir, const char* name, unsigned char type) {
+    if (absl::string_view(name) == "." || absl::string_view(name) == "..") return false;
+    const std::optional<FileFacts> facts =
+        type == DT_DIR || type == DT_UNKNOWN ? Inspect(dir, name) : FileFacts();
+    if (!facts.has_value()) return false;
+    if (facts->is_mount_root) {
+      SkippedMount(name);
+      return false;
+    }
+    Visit(dir, name, facts->is_dir);
+    return facts->is_dir;
   }
 };
 
@@ -117,7 +144,9 @@ class Measuring : public TreeWalk {
   }
 
  private:
-  void Visit(int, const char*, const struct stat& info) override {
+  void Visit(int parent, const char* name, bool /*is_dir*/) override {
+    struct stat info;
+    if (fstatat(parent, name, &info, AT_SYMLINK_NOFOLLOW) != 0) return;
     const bool again =
         info.st_nlink > 1 && !S_ISDIR(info.st_mode) && !several_names_.insert(IdOf(info)).second;
     if (!again) blocks_ += info.st_blocks;
@@ -130,19 +159,22 @@ class Measuring : public TreeWalk {
 class Removing : public TreeWalk {
  public:
   absl::Status Remove(const std::string& path) {
-    if (IsMountRoot(path)) {
+    const std::optional<FileFacts> facts = Inspect(AT_FDCWD, path.c_str());
+    if (!facts.has_value() && errno == ENOENT) return absl::OkStatus();
+    if (facts.has_value() && facts->is_mount_root) {
       SkippedMount(path.c_str());
       return first_;
     }
-    if (unlink(path.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
+    const bool is_dir = facts.has_value() && facts->is_dir;
+    if (!is_dir && (unlink(path.c_str()) == 0 || errno == ENOENT)) return absl::OkStatus();
     Walk(path.c_str());
     if (rmdir(path.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
     return first_.ok() ? ErrnoStatus(errno, path) : first_;
   }
 
  private:
-  void Visit(int parent, const char* name, const struct stat& info) override {
-    if (!S_ISDIR(info.st_mode)) Unlink(parent, name, 0);
+  void Visit(int parent, const char* name, bool is_dir) override {
+    if (!is_dir) Unlink(parent, name, 0);
   }
   void Left(int parent, const std::string& name) override {
     Unlink(parent, name.c_str(), AT_REMOVEDIR);
@@ -172,7 +204,7 @@ class Regrouping : public TreeWalk {
   }
 
  private:
-  void Visit(int parent, const char* name, const struct stat&) override { Change(parent, name); }
+  void Visit(int parent, const char* name, bool /*is_dir*/) override { Change(parent, name); }
 
   // Works on a descriptor, because a running pod may replace the name with a link at any time.
   void Change(int parent, const char* name) {

@@ -36,6 +36,20 @@ TEST_CASE("ATreeDeeperThanAnyPathIsMeasuredAndRemoved") {
   CHECK(DiskUsage(tree.path()) == 0);
 }
 
+TEST_CASE("ADirectoryOfManyEntriesIsMeasuredAndRemoved") {
+  constexpr int kEntries = 1000;
+  const TempDir tree;
+  for (int i = 0; i < kEntries; ++i) {
+    const std::string path = tree.path() + "/" + std::string(100, 'n') + std::to_string(i);
+    if (i % 10 == 0) fs::create_directory(path);
+    std::ofstream(i % 10 == 0 ? path + "/file" : path) << std::string(4096, 'x');
+  }
+  CHECK(DiskUsage(tree.path()) >= int64_t{kEntries} * 4096);
+  CHECK(RemoveTree(tree.path()).ok());
+  CHECK_FALSE(fs::exists(tree.path()));
+  CHECK(RemoveTree(tree.path()).ok());
+}
+
 TEST_CASE("LinksLeadNowhereAndFilesOfSeveralNamesCountOnce") {
   const TempDir tree;
   const TempDir other;
