@@ -6,9 +6,11 @@
 
 #include <catch2/catch.hpp>
 #include <cstddef>
+#include <cstring>
 #include <optional>
 
 #include "base/rng.h"
+#include "runtime/linux/seccomp.h"
 
 namespace skiff::runtime {
 namespace {
@@ -55,6 +57,20 @@ TEST_CASE("RangesAllowExactlyTheGivenCalls") {
     CHECK_FALSE(Interpret(*program, AUDIT_ARCH_X86_64, 0xffffffff));
   }
 }
+
+#if defined(__x86_64__)
+TEST_CASE("TheDefaultFilterAllowsTheDirectSocketAndIpcCallsOfI386") {
+  const auto filter = DefaultSeccompFilter(0);
+  REQUIRE(filter.ok());
+  std::vector<sock_filter> program(filter->size() / sizeof(sock_filter));
+  std::memcpy(program.data(), filter->data(), filter->size());
+  // socketcall, ipc, recvmmsg, bind, connect, shutdown, semget, msgctl, fchmodat2.
+  for (const uint32_t number : {102, 117, 337, 361, 362, 373, 393, 402, 452}) {
+    CAPTURE(number);
+    CHECK(Interpret(program, AUDIT_ARCH_I386, number) == SECCOMP_RET_ALLOW);
+  }
+}
+#endif
 
 TEST_CASE("TooManyRangesAreAnError") {
   std::set<uint32_t> wanted;

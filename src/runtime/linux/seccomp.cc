@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,15 +36,15 @@ constexpr unsigned kLastFileCommand = 1038;  // and F_SET_FILE_RW_HINT.
 // switch protections off.
 constexpr unsigned kPersonalities[] = {0, 0x8, 0x20000, 0x20008, 0xffffffff};
 
+// AUDIT_ARCH_* values, which libseccomp also uses as its SCMP_ARCH_* values.
 struct Architecture {
-  uint32_t own;        // AUDIT_ARCH_…
-  uint32_t narrow;     // The 32-bit form that the machine runs as well.
-  uint32_t narrow_id;  // SCMP_ARCH_…
+  uint32_t own;
+  uint32_t narrow;  // The 32-bit form that the machine runs as well.
 };
 #if defined(__x86_64__)
-constexpr Architecture kArchitecture = {AUDIT_ARCH_X86_64, AUDIT_ARCH_I386, SCMP_ARCH_X86};
+constexpr Architecture kArchitecture = {AUDIT_ARCH_X86_64, AUDIT_ARCH_I386};
 #elif defined(__aarch64__)
-constexpr Architecture kArchitecture = {AUDIT_ARCH_AARCH64, AUDIT_ARCH_ARM, SCMP_ARCH_ARM};
+constexpr Architecture kArchitecture = {AUDIT_ARCH_AARCH64, AUDIT_ARCH_ARM};
 #else
 #error "the system call filter knows x86-64 and arm64"
 #endif
@@ -68,32 +70,30 @@ absl::Status Add(scmp_filter_ctx context, uint32_t action, absl::string_view nam
   return ErrnoStatus(-error, absl::StrCat("system call filter: ", name));
 }
 
-// Returns the instructions that allow the table's calls. Those that 32-bit programs also make
-// through socketcall(2) or ipc(2) have no single number, and become rules of `context`.
-absl::StatusOr<std::vector<sock_filter>> AllowTable(scmp_filter_ctx context,
-                                                    uint64_t capabilities) {
-  std::set<uint32_t> own;
-  std::set<uint32_t> narrow;
+// Returns the instructions that allow the table's calls on one architecture.
+absl::StatusOr<std::vector<sock_filter>> AllowTable(uint32_t architecture, uint64_t capabilities) {
+  std::set<uint32_t> numbers(std::begin(kNumberedAllowed), std::end(kNumberedAllowed));
+  std::set<std::string> without_number;
   for (const SyscallGroup& group : kSyscallGroups) {
     if (!Has(capabilities, group.capability)) continue;
     for (const absl::string_view each : absl::StrSplit(group.names, ' ')) {
       const std::string name(each);
-      const int own_number = seccomp_syscall_resolve_name(name.c_str());
-      const int narrow_number =
-          seccomp_syscall_resolve_name_arch(kArchitecture.narrow_id, name.c_str());
-      if (own_number >= 0) own.insert(own_number);
-      if (narrow_number >= 0) {
-        narrow.insert(narrow_number);
-      } else if (seccomp_syscall_resolve_name_rewrite(kArchitecture.narrow_id, name.c_str()) >= 0) {
-        SKIFF_RETURN_IF_ERROR(Add(context, SCMP_ACT_ALLOW, name));
+      const int number = seccomp_syscall_resolve_name_arch(architecture, name.c_str());
+      if (number >= 0) {
+        numbers.insert(number);
+      } else {
+        without_number.insert(name);
       }
     }
   }
-  SKIFF_ASSIGN_OR_RETURN(std::vector<sock_filter> out, AllowSyscallRanges(kArchitecture.own, own));
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<sock_filter> second,
-                         AllowSyscallRanges(kArchitecture.narrow, narrow));
-  out.insert(out.end(), second.begin(), second.end());
-  return out;
+  // libseccomp gives no number for a call that i386 also has behind socketcall(2) or ipc(2), but it
+  // gives the name for the number.
+  for (int number = 0; number < static_cast<int>(kFirstNumbered); ++number) {
+    const std::unique_ptr<char, decltype(&free)> name(
+        seccomp_syscall_resolve_num_arch(architecture, number), free);
+    if (name != nullptr && without_number.contains(name.get())) numbers.insert(number);
+  }
+  return AllowSyscallRanges(architecture, numbers);
 }
 
 absl::Status AddRules(scmp_filter_ctx context, uint64_t capabilities) {
@@ -128,25 +128,20 @@ absl::Status AddRules(scmp_filter_ctx context, uint64_t capabilities) {
   return absl::OkStatus();
 }
 
-// What goes before libseccomp's program: an answer for calls that it has no names for.
-std::vector<sock_filter> NumberedPart() {
-  std::vector<sock_filter> rest;  // From where the number is known to be in the range.
-  rest.push_back(BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, kLastKnown, 0, 1));
-  rest.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS));
-  for (const unsigned number : kNumberedAllowed) {
-    rest.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1));
-    rest.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW));
-  }
-  rest.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM));
-  const auto over = static_cast<uint8_t>(rest.size());
-  std::vector<sock_filter> out = {
-      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, arch)),
-      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, kArchitecture.own, 1, 0),
-      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, kArchitecture.narrow, 0, static_cast<uint8_t>(over + 3)),
-      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-      BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, kFirstNumbered, 0, static_cast<uint8_t>(over + 1)),
-      BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, kOtherTables, over, 0)};
-  out.insert(out.end(), rest.begin(), rest.end());
+// Returns what goes before libseccomp's program: the table for both architectures, and ENOSYS for
+// calls that are newer than the table.
+absl::StatusOr<std::vector<sock_filter>> RulesByNumber(uint64_t capabilities) {
+  SKIFF_ASSIGN_OR_RETURN(std::vector<sock_filter> out, AllowTable(kArchitecture.own, capabilities));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<sock_filter> narrow,
+                         AllowTable(kArchitecture.narrow, capabilities));
+  out.insert(out.end(), narrow.begin(), narrow.end());
+  out.insert(out.end(), {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, arch)),
+                         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, kArchitecture.own, 1, 0),
+                         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, kArchitecture.narrow, 0, 4),
+                         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                         BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, kLastKnown, 0, 2),
+                         BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, kOtherTables, 1, 0),
+                         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)});
   return out;
 }
 
@@ -167,14 +162,13 @@ absl::StatusOr<std::string> DefaultSeccompFilter(uint64_t capabilities) {
   // Another architecture's calls go by other numbers, past every rule: none may be made. 32-bit
   // programs have rules of their own.
   seccomp_attr_set(context.get(), SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ERRNO(EPERM));
-  if (const int error = seccomp_arch_add(context.get(), kArchitecture.narrow_id)) {
+  if (const int error = seccomp_arch_add(context.get(), kArchitecture.narrow)) {
     return ErrnoStatus(-error, "system call filter for 32-bit programs");
   }
   // no_new_privs is the container's own choice; the head has the right to install a filter without.
   seccomp_attr_set(context.get(), SCMP_FLTATR_CTL_NNP, 0);
   seccomp_attr_set(context.get(), SCMP_FLTATR_CTL_OPTIMIZE, 2);
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<sock_filter> table,
-                         AllowTable(context.get(), capabilities));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<sock_filter> first, RulesByNumber(capabilities));
   SKIFF_RETURN_IF_ERROR(AddRules(context.get(), capabilities));
   const UniqueFd fd(memfd_create("seccomp", MFD_CLOEXEC));
   if (!fd.valid()) return ErrnoStatus(errno, "memfd_create");
@@ -182,8 +176,6 @@ absl::StatusOr<std::string> DefaultSeccompFilter(uint64_t capabilities) {
     return ErrnoStatus(-error, "system call filter");
   }
   const off_t size = lseek(fd.get(), 0, SEEK_END);
-  std::vector<sock_filter> first = NumberedPart();
-  first.insert(first.end(), table.begin(), table.end());
   const size_t at = first.size() * sizeof(sock_filter);
   std::string out(at + static_cast<size_t>(size), '\0');
   std::copy_n(reinterpret_cast<const char*>(first.data()), at, out.data());
