@@ -1,6 +1,10 @@
 // Programs of this machine without an image, under the rules of a pod.
+#include <sched.h>
 #include <signal.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
+
+#include <thread>
 
 #include "runtime/linux/sandbox_watch.h"
 #include "tests/runtime/pod_fixture.h"
@@ -127,6 +131,38 @@ TEST_CASE("PlainProgramsSeeTheMountsBelowDev") {
   spec.mounts = {{volume, "/dev/pts"}};
   CHECK(machine.Run(spec).exit_code == 0);
   CHECK(machine.Log() == "value\n");
+}
+
+TEST_CASE("AMountOfTheHostOnADeviceNodeStaysVisible") {
+  if (!IsRoot()) return;
+  Machine machine(/*process=*/true);
+  bool started = false;
+  // The shim inherits the private mount namespace of this thread.
+  std::thread([&] {
+    started = unshare(CLONE_NEWNS) == 0 &&
+              mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
+              mount("/dev/zero", "/dev/random", nullptr, MS_BIND, nullptr) == 0 &&
+              machine.runtime().StartPod(machine.Pod()).ok();
+  }).join();
+  REQUIRE(started);
+  CHECK(machine.Run(Program("stat -c %t:%T /dev/random")).exit_code == 0);
+  CHECK(machine.Log() == "1:5\n");
+}
+
+TEST_CASE("ProcessContainersShareThePidsGroupUnlessTheyHaveALimit") {
+  if (!IsRoot()) return;
+  if (!std::filesystem::exists("/sys/fs/cgroup/pids/tasks")) {
+    WARN("SKIPPED: the host has no v1 pids hierarchy");
+    return;
+  }
+  Machine machine(/*process=*/true);
+  const std::string shared = ":pids:/skiff/" + machine.instance();
+  machine.Run(Program("cat /proc/self/cgroup"));
+  CHECK_THAT(machine.Log(), Catch::Contains(shared + "\n"));
+  ContainerSpec limited = Program("cat /proc/self/cgroup", "limited");
+  limited.resources.pids = 10;
+  machine.Run(limited);
+  CHECK_THAT(machine.Log("limited"), Catch::Contains(shared + "/pod-1/limited.0\n"));
 }
 
 TEST_CASE("AMountOnADeviceNodeStaysVisible") {

@@ -94,6 +94,10 @@ _Noreturn void become_shim(const char* dir, const char* group_dir, int group, in
 /* Replaces this process's command line, as far as the old one has space. */
 void set_command_line(const char* text, size_t size);
 
+/* Returns 1 if `directory` is the root of a mount, and every mount below it is on a directory.
+ * Returns 0 otherwise, or if the kernel cannot tell (mount_list.c). */
+int only_directories_mounted_below(int directory);
+
 /* Whether the shim runs as an ordinary user (userns.c). */
 extern int rootless;
 

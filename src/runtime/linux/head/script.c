@@ -361,10 +361,10 @@ static int mount_overlay_on_dev(const char* layer) {
 }
 
 /* An overlay shows neither the mounts in its layers nor their later changes. */
-static int needs_bind(int from, const struct dirent* entry) {
+static int needs_bind(int from, const struct dirent* entry, int only_directories) {
   struct statx info;
   if (entry->d_type != DT_CHR && entry->d_type != DT_BLK) return entry->d_type != DT_LNK;
-  return statx(from, entry->d_name, AT_SYMLINK_NOFOLLOW, 0, &info) == 0 &&
+  return !only_directories && statx(from, entry->d_name, AT_SYMLINK_NOFOLLOW, 0, &info) == 0 &&
          (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
@@ -374,6 +374,7 @@ static int needs_bind(int from, const struct dirent* entry) {
 static int do_own_dev(const char* layer) {
   int from = open("/dev", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (from < 0) return fail("/dev");
+  int only_directories = layer != NULL && only_directories_mounted_below(from);
   int overlaid = layer == NULL ? 0 : mount_overlay_on_dev(layer);
   if (overlaid < 0) return -1;
   if (!overlaid &&
@@ -385,7 +386,7 @@ static int do_own_dev(const char* layer) {
   struct dirent* entry;
   while (result == 0 && (entry = readdir(entries)) != NULL) {
     if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
-    if (overlaid && !needs_bind(from, entry)) continue;
+    if (overlaid && !needs_bind(from, entry, only_directories)) continue;
     result = overlaid ? bind_device(from, entry->d_name) : copy_device(from, entry->d_name);
   }
   if (entries != NULL) closedir(entries);
@@ -422,10 +423,9 @@ static int do_readonly(char** w) {
 static int do_bounding(char** w) {
   unsigned long long bounding = strtoull(w[0], NULL, 10);
   for (int cap = 0; cap < 64; ++cap) {
-    if (prctl(PR_CAPBSET_READ, cap, 0, 0, 0) < 0) break;
-    if ((bounding >> cap & 1) == 0 && prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) != 0) {
-      return fail("drop a capability");
-    }
+    if ((bounding >> cap & 1) != 0 || prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0) continue;
+    /* The kernel's capabilities end at the first that cannot be read. */
+    return prctl(PR_CAPBSET_READ, cap, 0, 0, 0) < 0 ? 0 : fail("drop a capability");
   }
   return 0;
 }
