@@ -40,7 +40,7 @@ done
 cd /tmp
 filter=
 echo "controllers: \$(cat /sys/fs/cgroup/cgroup.controllers)"
-for file in container pids pod process rights seccomp stop; do
+for file in container pids pod pod_cache process rights seccomp stop; do
   filter="\$filter[#linux_\${file}_test],"
 done
 "$test" -# --use-colour no "\$filter"

@@ -48,6 +48,9 @@ std::string ReadRecord(const std::string& path) {
   char part[8192];
   for (ssize_t n; fd.valid() && (n = read(fd.get(), part, sizeof part)) > 0;) {
     out.append(part, static_cast<size_t>(n));
+    // Tables in /proc are read in whole lines, up to a page at a time. A read of much less than a
+    // page has reached the end.
+    if (n < 1024) break;
   }
   return out;
 }

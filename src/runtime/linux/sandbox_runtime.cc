@@ -72,10 +72,12 @@ std::string FormatPod(const PodSpec& pod) {
 }
 
 // What StartPod wrote down; empty fields if it is damaged.
-PodSpec ReadPod(const std::string& dir, const std::string& uid) {
+PodSpec ReadPod(const std::string& dir, const std::string& uid, int* shim_version = nullptr) {
   PodSpec pod;
   pod.uid = uid;
-  for (const auto& [key, value] : ParseFields(ReadRecord(dir + "/pod"))) {
+  auto fields = ParseFields(ReadRecord(dir + "/pod"));
+  if (shim_version != nullptr && !absl::SimpleAtoi(fields["shim"], shim_version)) *shim_version = 1;
+  for (const auto& [key, value] : fields) {
     if (key == "log_dir") pod.log_dir = value;
     if (key == "hostname") pod.hostname = value;
     if (key == "host_ipc") pod.host_ipc = value == "1";
@@ -85,11 +87,6 @@ PodSpec ReadPod(const std::string& dir, const std::string& uid) {
     if (absl::StartsWith(key, "sysctl.")) pod.sysctls[key.substr(7)] = value;
   }
   return pod;
-}
-
-int ShimVersionOf(const std::string& dir) {
-  int version = 0;
-  return absl::SimpleAtoi(ParseFields(ReadRecord(dir + "/pod"))["shim"], &version) ? version : 1;
 }
 
 absl::Time FromNanos(int64_t nanos) { return absl::FromUnixNanos(nanos); }
@@ -177,7 +174,9 @@ absl::Status SandboxRuntime::Init() {
   DeleteLeftovers();
   SKIFF_ASSIGN_OR_RETURN(const std::vector<PodState> pods, List());
   for (const PodState& pod : pods) {
-    Watch(pod.uid, pod.head_pid);
+    Track(pod.uid, pod.head_pid, pod.started_at);
+    // The PID may have passed to another process before its pidfd was opened.
+    if (pod.alive && LivingHead(Dir(pod.uid)) == 0) Track(pod.uid, 0, pod.started_at);
     // A head that was killed takes its containers along, except what shares the host's pids.
     if (!pod.alive) SKIFF_RETURN_IF_ERROR(cgroups_.Kill(Group(pod.uid)));
   }
@@ -228,11 +227,26 @@ std::string SandboxRuntime::Group(const std::string& pod_uid, const std::string&
   return absl::StrCat("skiff/", options_.instance, "/", pod_uid, leaf.empty() ? "" : "/", leaf);
 }
 
-void SandboxRuntime::Watch(const std::string& pod_uid, int64_t head_pid) {
-  watching_->Add(pod_uid, Dir(pod_uid), head_pid);
+void SandboxRuntime::Track(const std::string& pod_uid, int64_t head_pid, absl::Time started_at) {
+  const auto cache = std::make_shared<PodCache>(head_pid, started_at);
+  {
+    MutexLock lock(&mutex_);
+    caches_[pod_uid] = cache;
+  }
+  watching_->Add(pod_uid, Dir(pod_uid), cache->shim_pidfd());
 }
 
-void SandboxRuntime::Unwatch(const std::string& pod_uid) { watching_->Remove(pod_uid); }
+std::shared_ptr<PodCache> SandboxRuntime::CacheOf(const std::string& pod_uid) const {
+  MutexLock lock(&mutex_);
+  const auto it = caches_.find(pod_uid);
+  return it == caches_.end() ? nullptr : it->second;
+}
+
+int64_t SandboxRuntime::LivingShim(const std::string& pod_uid) const {
+  const std::shared_ptr<PodCache> cache = CacheOf(pod_uid);
+  const std::optional<int64_t> known = cache == nullptr ? std::nullopt : cache->LivingShim();
+  return known.has_value() ? *known : LivingHead(Dir(pod_uid));
+}
 
 absl::StatusOr<std::vector<PodState>> SandboxRuntime::List() {
   std::vector<PodState> out;
@@ -254,12 +268,10 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
     SKIFF_RETURN_IF_ERROR(CheckSysctl(name, value, pod.host_network, pod.host_ipc));
   }
   const std::string dir = Dir(pod.uid);
+  // Not from the cache: a shim outlives the renaming of its directory, but cannot be reached then.
   if (LivingHead(dir) != 0) return State(pod.uid);
-  {
-    MutexLock lock(&mutex_);
-    stopped_.erase(pod.uid);
-  }
-  if (access(dir.c_str(), F_OK) == 0 || access(cgroups_.V2(Group(pod.uid)).c_str(), F_OK) == 0) {
+  if (CacheOf(pod.uid) != nullptr || access(dir.c_str(), F_OK) == 0 ||
+      access(cgroups_.V2(Group(pod.uid)).c_str(), F_OK) == 0) {
     SKIFF_RETURN_IF_ERROR(RemoveSandbox(pod.uid, /*with_logs=*/false));  // What a dead one left.
   }
   SKIFF_RETURN_IF_ERROR(MakeDirs(dir));
@@ -272,8 +284,9 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
     RemovePod(pod.uid).IgnoreError();
     return head_pid.status();
   }
-  Watch(pod.uid, *head_pid);
-  return PodState{pod.uid, *head_pid, /*alive=*/true, HeadStartTime(dir), {}};
+  const absl::Time started_at = HeadStartTime(dir);
+  Track(pod.uid, *head_pid, started_at);
+  return PodState{pod.uid, *head_pid, /*alive=*/true, started_at, {}};
 }
 
 // Returns the PID of the new shim.
@@ -331,8 +344,9 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartContainer(const std::string&
       it != attempts.end() && it->second >= container.attempt) {
     return ReadContainer(pod_uid, container.name, it->second, /*pod_alive=*/true);
   }
-  const PodSpec pod = ReadPod(dir, pod_uid);
-  auto started = StartAttempt(pod, container);
+  int shim_version = 0;
+  const PodSpec pod = ReadPod(dir, pod_uid, &shim_version);
+  auto started = StartAttempt(pod, shim_version, container);
   if (!started.ok()) {
     // Nothing of the try stays, so that it may be made again; or only that it was the last.
     const std::string leaf = absl::StrCat(container.name, ".", container.attempt);
@@ -392,7 +406,7 @@ void SandboxRuntime::ForgetAttempts(const PodSpec& pod, const std::string& name,
   }
 }
 
-absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
+absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, int shim_version,
                                                             const ContainerSpec& container) {
   const std::string& pod_uid = pod.uid;
   const std::string dir = Dir(pod_uid);
@@ -407,7 +421,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod,
   place.mount_points_dir = options_.state_dir + ".mount-points";
   place.cgroup_views = cgroups_.Views();
   place.filters = &filters_;
-  place.shim_version = ShimVersionOf(dir);
+  place.shim_version = shim_version;
   if (Rootless())
     SKIFF_RETURN_IF_ERROR(DescribeRootlessPlace(dir, container, options_.process_env, &place));
   SKIFF_RETURN_IF_ERROR(MakeDirs(place.dir));
@@ -472,6 +486,10 @@ bool SandboxRuntime::IsRunning(const std::string& pod_uid, const std::string& co
 
 ContainerState SandboxRuntime::ReadContainer(const std::string& pod_uid, const std::string& name,
                                              int attempt, bool pod_alive) const {
+  const std::shared_ptr<PodCache> cache = CacheOf(pod_uid);
+  if (auto known = cache == nullptr ? std::nullopt : cache->FindExit(name, attempt)) {
+    return *std::move(known);
+  }
   const std::string dir = Dir(pod_uid);
   const std::string leaf = absl::StrCat(name, ".", attempt);
   const std::string base = absl::StrCat(dir, "/", leaf);
@@ -486,12 +504,16 @@ ContainerState SandboxRuntime::ReadContainer(const std::string& pod_uid, const s
   state.id = absl::StrCat(this->name(), "://",
                           DigestOf(absl::StrCat(pod_uid, "/", name, "/", attempt)).substr(7));
   int64_t nanos = 0;
-  if (sscanf(ReadRecord(base + ".run").c_str(), "%ld %ld", &state.pid, &nanos) == 2) {
+  const bool has_run_record =
+      sscanf(ReadRecord(base + ".run").c_str(), "%ld %ld", &state.pid, &nanos) == 2;
+  if (has_run_record) {
     state.started_at = FromNanos(nanos);
     state.phase = ContainerPhase::kRunning;
   }
   const std::string exit = ReadRecord(base + ".exit");
-  if (sscanf(exit.c_str(), "%d %d %ld", &state.exit_code, &state.signal, &nanos) == 3) {
+  const bool has_exit_record =
+      sscanf(exit.c_str(), "%d %d %ld", &state.exit_code, &state.signal, &nanos) == 3;
+  if (has_exit_record) {
     state.phase = ContainerPhase::kExited;
     state.finished_at = FromNanos(nanos);
   } else if (!pod_alive && state.phase == ContainerPhase::kRunning) {
@@ -515,6 +537,9 @@ ContainerState SandboxRuntime::ReadContainer(const std::string& pod_uid, const s
   if (state.message.empty() && state.exit_code != 0) {
     state.message = LastSaid(ReadRecord(base + "/log"));
   }
+  // A record reads as empty when no file descriptor is available.
+  const bool is_complete = has_exit_record && has_run_record && image.size() > 1;
+  if (cache != nullptr && is_complete) cache->AddExit(state);
   return state;
 }
 
@@ -526,9 +551,10 @@ absl::StatusOr<PodState> SandboxRuntime::State(const std::string& pod_uid) {
   }
   PodState state;
   state.uid = pod_uid;
-  state.head_pid = LivingHead(dir);
+  state.head_pid = LivingShim(pod_uid);
   state.alive = state.head_pid != 0;
-  state.started_at = HeadStartTime(dir);
+  const std::shared_ptr<PodCache> cache = CacheOf(pod_uid);
+  state.started_at = cache != nullptr ? cache->started_at() : HeadStartTime(dir);
   for (const auto& [name, attempt] : LatestAttempts(dir)) {
     state.containers.push_back(ReadContainer(pod_uid, name, attempt, state.alive));
   }
@@ -621,14 +647,17 @@ absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
   SKIFF_RETURN_IF_ERROR(CheckName("pod uid", pod_uid));
   SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
   const std::string dir = Dir(pod_uid);
-  if (access(dir.c_str(), F_OK) == 0) {
-    MutexLock lock(&mutex_);
-    stopped_.insert(pod_uid);
-  }
+  if (const std::shared_ptr<PodCache> cache = CacheOf(pod_uid)) cache->MarkStopped();
   // What containers wrote beside their volumes goes; the records of how they ended stay.
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(dir, error)) {
     if (!entry.is_directory(error)) continue;
+    if (options_.images == nullptr) {
+      // Most programs leave their work directory empty.
+      const std::string work = entry.path() / "work";
+      if (rmdir(work.c_str()) != 0) SKIFF_RETURN_IF_ERROR(Discard(work));
+      continue;
+    }
     SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "upper"));
     SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "work"));
     SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "volumes"));
@@ -638,15 +667,15 @@ absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
 
 // Out of the way at once, deleted by and by: by the next runtime if this one does not come to it.
 absl::Status SandboxRuntime::Discard(const std::string& path) {
-  struct stat info;
-  if (stat(path.c_str(), &info) != 0) return absl::OkStatus();
-  if (options_.pool != nullptr && MakeDirs(DiscardDir()).ok()) {
+  if (access(path.c_str(), F_OK) != 0) return absl::OkStatus();
+  if (options_.pool != nullptr) {
     std::string to;
     {
       MutexLock lock(&mutex_);
       to = absl::StrCat(DiscardDir(), "/", ++discarded_);
     }
-    if (rename(path.c_str(), to.c_str()) == 0) {
+    if (rename(path.c_str(), to.c_str()) == 0 ||
+        (MakeDirs(DiscardDir()).ok() && rename(path.c_str(), to.c_str()) == 0)) {
       DeleteLater(to);
       return absl::OkStatus();
     }
@@ -692,25 +721,24 @@ void SandboxRuntime::DeleteLater(const std::string& path) {
 
 // A cgroup may be left where the directory is gone already, so each is looked for by itself.
 absl::Status SandboxRuntime::EndSandbox(const std::string& pod_uid) {
-  const std::string dir = Dir(pod_uid);
-  Unwatch(pod_uid);
-  SKIFF_RETURN_IF_ERROR(cgroups_.Kill(Group(pod_uid)));
+  watching_->Remove(pod_uid);
+  absl::Status removed = cgroups_.Remove(Group(pod_uid));
   if (!cgroups_.usable()) KillProcessGroups(State(pod_uid).value_or(PodState()));
-  if (const int64_t head = LivingHead(dir); head != 0) {
+  if (const int64_t head = LivingShim(pod_uid); head != 0) {
     kill(static_cast<pid_t>(head), SIGKILL);
     AwaitExit(static_cast<pid_t>(head));
   }
-  return cgroups_.Remove(Group(pod_uid));
+  return removed;
 }
 
 absl::Status SandboxRuntime::RemoveSandbox(const std::string& pod_uid, bool with_logs) {
   const std::string dir = Dir(pod_uid);
-  bool stopped = false;
+  const std::shared_ptr<PodCache> cache = CacheOf(pod_uid);
+  if (cache == nullptr || !cache->stopped()) SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
   {
     MutexLock lock(&mutex_);
-    stopped = stopped_.erase(pod_uid) > 0;
+    caches_.erase(pod_uid);
   }
-  if (!stopped) SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
   const std::string logs = ReadPod(dir, pod_uid).log_dir;
   if (with_logs && !logs.empty()) SKIFF_RETURN_IF_ERROR(Discard(logs));
   return Discard(dir);

@@ -11,7 +11,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "absl/base/thread_annotations.h"
@@ -25,6 +24,7 @@
 #include "runtime/linux/descriptor_stream.h"
 #include "runtime/linux/devices.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/pod_cache.h"
 #include "runtime/linux/shim_launcher.h"
 #include "runtime/rootless/id_mapping.h"
 #include "runtime/runtime.h"
@@ -112,7 +112,8 @@ class SandboxRuntime final : public Runtime {
   void DeleteLater(const std::string& path);
   absl::Status EndSandbox(const std::string& pod_uid);
   absl::Status RemoveSandbox(const std::string& pod_uid, bool with_logs);
-  absl::StatusOr<ContainerState> StartAttempt(const PodSpec& pod, const ContainerSpec& container);
+  absl::StatusOr<ContainerState> StartAttempt(const PodSpec& pod, int shim_version,
+                                              const ContainerSpec& container);
   void RecordFailure(const std::string& pod_uid, const ContainerSpec& container,
                      const absl::Status& why);
   bool IsRunning(const std::string& pod_uid, const std::string& container) const;
@@ -131,8 +132,12 @@ class SandboxRuntime final : public Runtime {
                                     const ProcessRequest& request);
   absl::StatusOr<StreamEnds> Connect(const std::string& pod_uid, const std::string& address,
                                      uint16_t port);
-  void Watch(const std::string& pod_uid, int64_t head_pid);
-  void Unwatch(const std::string& pod_uid);
+  // Starts to cache and to watch a pod. `head_pid` is 0 if its shim has exited.
+  void Track(const std::string& pod_uid, int64_t head_pid, absl::Time started_at);
+  // Null for a pod that is not tracked.
+  std::shared_ptr<PodCache> CacheOf(const std::string& pod_uid) const;
+  // Returns the PID of the pod's shim, or 0 if it has none.
+  int64_t LivingShim(const std::string& pod_uid) const;
   void Tell(const std::string& pod_uid);
   ContainerState ReadContainer(const std::string& pod_uid, const std::string& name, int attempt,
                                bool pod_alive) const;
@@ -145,11 +150,10 @@ class SandboxRuntime final : public Runtime {
   std::optional<DeviceFilter> devices_;  // None: the kernel has none.
   std::unique_ptr<Watching> watching_;   // Loop only.
   std::unique_ptr<DescriptorStreams> streams_;
-  Mutex mutex_;
+  mutable Mutex mutex_;
   PodChanged listener_ ABSL_GUARDED_BY(mutex_);
   int64_t discarded_ ABSL_GUARDED_BY(mutex_) = 0;  // The last name given in DiscardDir.
-  // Pods whose processes and cgroups StopPod has removed, so that RemovePod need not look for them.
-  std::set<std::string> stopped_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, std::shared_ptr<PodCache>> caches_ ABSL_GUARDED_BY(mutex_);  // By pod uid.
   CondVar deleted_;
   int deleting_ ABSL_GUARDED_BY(mutex_) = 0;
 };

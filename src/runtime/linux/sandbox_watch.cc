@@ -21,7 +21,7 @@ namespace skiff::runtime {
 struct SandboxRuntime::Watching::State : std::enable_shared_from_this<State> {
   struct Head {
     uv_poll_t poll;
-    UniqueFd pidfd;
+    std::shared_ptr<const UniqueFd> pidfd;
     std::string uid;
     State* owner;
   };
@@ -63,17 +63,12 @@ struct SandboxRuntime::Watching::State : std::enable_shared_from_this<State> {
     }
   }
 
-  void AddHead(uv_loop_t* loop, const std::string& uid, int64_t pid) {
-    UniqueFd pidfd(static_cast<int>(syscall(SYS_pidfd_open, static_cast<pid_t>(pid), 0)));
-    if (!pidfd.valid()) {
-      changed(uid);  // It is gone already.
-      return;
-    }
+  void AddHead(uv_loop_t* loop, const std::string& uid, std::shared_ptr<const UniqueFd> pidfd) {
     auto head = std::make_unique<Head>();
     head->pidfd = std::move(pidfd);
     head->uid = uid;
     head->owner = this;
-    uv_poll_init(loop, &head->poll, head->pidfd.get());
+    uv_poll_init(loop, &head->poll, head->pidfd->get());
     head->poll.data = head.get();
     uv_poll_start(&head->poll, UV_READABLE, [](uv_poll_t* handle, int, int) {
       auto* ended = static_cast<Head*>(handle->data);
@@ -132,14 +127,14 @@ SandboxRuntime::Watching::~Watching() {
 }
 
 void SandboxRuntime::Watching::Add(const std::string& pod_uid, const std::string& dir,
-                                   int64_t head_pid) {
-  loop->Post([state = state, pod_uid, dir, head_pid, uv = loop] {
+                                   std::shared_ptr<const UniqueFd> pidfd) {
+  loop->Post([state = state, pod_uid, dir, pidfd = std::move(pidfd), uv = loop] {
     if (!state->open) return;
     const int wd = inotify_add_watch(state->inotify.get(), dir.c_str(), IN_MOVED_TO);
     if (wd >= 0) state->pods[wd] = pod_uid;
-    if (head_pid != 0) state->AddHead(uv->uv_loop(), pod_uid, head_pid);
+    if (pidfd != nullptr) state->AddHead(uv->uv_loop(), pod_uid, pidfd);
     // What ended before the watch stood.
-    if (head_pid == 0 || !LatestAttempts(dir).empty()) state->changed(pod_uid);
+    if (pidfd == nullptr || !LatestAttempts(dir).empty()) state->changed(pod_uid);
   });
 }
 

@@ -24,7 +24,9 @@ struct SandboxRuntime::Watching {
   // Not on the loop: waits until the loop has let go.
   ~Watching();
 
-  void Add(const std::string& pod_uid, const std::string& dir, int64_t head_pid);
+  // `pidfd` refers to the shim. It is null if the shim has exited.
+  void Add(const std::string& pod_uid, const std::string& dir,
+           std::shared_ptr<const UniqueFd> pidfd);
   void Remove(const std::string& pod_uid);
 
   struct State;
