@@ -361,11 +361,12 @@ class Node final : public client::NodeApi {
   std::set<std::string> deferred_;     // Uids of pods that do not get more resources yet.
   std::atomic<bool> running_ = false;  // Changes on the loop.
   bool found_ = false;
-  bool retain_ = false;         // All that the runtimes have is known; the API's pods are not yet.
-  int actions_ = 0;             // On the pool now.
-  int reports_ = 0;             // Writes of its own object that are under way.
-  std::function<void()> idle_;  // Called when actions_ is 0 and the node is stopping.
-  std::function<void()> written_;  // Likewise when no status is under way.
+  bool retain_ = false;  // All that the runtimes have is known; the API's pods are not yet.
+  bool has_pod_directories_ = false;  // volumes/ and logs/ exist, as a started sandbox has shown.
+  int actions_ = 0;                   // On the pool now.
+  int reports_ = 0;                   // Writes of its own object that are under way.
+  std::function<void()> idle_;        // Called when actions_ is 0 and the node is stopping.
+  std::function<void()> written_;     // Likewise when no status is under way.
   CountedPool pool_{this, /*own_threads=*/0};
   CountedPool probes_pool_{this, CountedPool::kOneEach};
   CountedPool hooks_pool_{this, CountedPool::kOneEach};

@@ -237,17 +237,19 @@ void Node::GiveBackAddress(const std::string& uid) {
 void Node::StartSandbox(const std::string& uid) {
   const PodPtr pod = Find(uid);
   const auto& typed = pod->object->As<corev1::Pod>();
-  const runtime::PodSpec spec = MakePodSpec(typed, PlacesOf(uid, *pod));
+  const PodPlaces places = PlacesOf(uid, *pod);
+  const runtime::PodSpec spec = MakePodSpec(typed, places);
   runtime::Runtime* runtime = pod->runtime;
   network::PodNetwork* network = spec.host_network ? nullptr : NetworkOf(*runtime);
   auto address = std::make_shared<std::string>(runtime->name() == "fake" ? "" : options_.host_ip);
   ResizeMemory resize = pod->memory.resize;
   if (typed.status().qos_class() == "BestEffort") resize.given.clear();  // It cannot be resized.
+  const bool makes_directories = !has_pod_directories_ && !places.volumes_dir.empty();
   RunAction(
       uid,
-      [this, runtime, spec, network, address, volumes_dir = PlacesOf(uid, *pod).volumes_dir,
+      [this, runtime, spec, network, address, makes_directories, volumes_dir = places.volumes_dir,
        resize = std::move(resize)]() -> absl::Status {
-        if (!volumes_dir.empty()) {
+        if (makes_directories) {
           runtime::MakeSpreadDirectory(options_.state_dir + "/volumes");
           runtime::MakeSpreadDirectory(options_.state_dir + "/logs");
         }
@@ -259,8 +261,9 @@ void Node::StartSandbox(const std::string& uid) {
         *address = given.ip;
         return absl::OkStatus();
       },
-      [this, uid, address](const absl::Status& status) {
+      [this, uid, address, makes_directories](const absl::Status& status) {
         const PodPtr started = Find(uid);
+        if (makes_directories || !status.ok()) has_pod_directories_ = status.ok();
         if (status.ok()) {
           started->ip = *address;
           return;
@@ -328,10 +331,10 @@ void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
     });
   };
   const auto& typed = pod->object->As<corev1::Pod>();
-  const PodPlaces places = PlacesOf(uid, *pod);
   FetchReferences(
       pod->object,
-      places.on_host ? ReferencesOf(MountableSpec(typed, places)) : ReferencesOf(typed.spec()),
+      pod->runtime->name() == "process" ? ReferencesOf(MountableSpec(typed, PlacesOf(uid, *pod)))
+                                        : ReferencesOf(typed.spec()),
       [this, alive = alive_, object = pod->object, launch,
        restarts = plan.attempt > 0](const absl::StatusOr<References>& references) {
         if (!*alive || !restarts || !absl::IsUnavailable(references.status())) {

@@ -11,6 +11,7 @@
 #include "api/local_path.h"
 #include "api/storage.h"
 #include "base/status.h"
+#include "base/sync_directory.h"
 #include "node/mounts.h"
 #include "node/nfs_mount.h"
 #include "node/storage_references.h"
@@ -34,9 +35,7 @@ absl::Status MakeDurableDir(const std::string& parent, const std::string& name, 
     // Another pod or node may have created it meanwhile.
     if (access(path.c_str(), F_OK) != 0) return ErrnoStatus(error, "create " + path);
   }
-  const UniqueFd dir(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!dir.valid() || fsync(dir.get()) != 0) return ErrnoStatus(errno, "sync " + parent);
-  return absl::OkStatus();
+  return SyncDirectory(parent);
 }
 
 absl::StatusOr<std::string> SetUpLocalPath(const api::LocalPathVolume& local,

@@ -457,6 +457,7 @@ bool ShowsPodFields(const corev1::PodSpec& spec) {
 }
 
 absl::Status RemoveVolumes(const std::string& dir) {
+  if (access(dir.c_str(), F_OK) != 0 && errno == ENOENT) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(RemoveStaging(dir));
   // RemoveTree never enters a mount. Most pods have none, and need no look at the mount table.
   if (runtime::RemoveTree(dir).ok()) return absl::OkStatus();
@@ -510,6 +511,7 @@ std::string StagingDir(const std::string& volumes_dir) {
 
 absl::Status RemoveStaging(const std::string& volumes_dir) {
   const std::string dir = StagingDir(volumes_dir);
+  if (access(dir.c_str(), F_OK) != 0 && errno == ENOENT) return absl::OkStatus();
   if (Rootless()) return runtime::RemoveTree(dir);
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(dir, error)) {
