@@ -85,6 +85,22 @@ TEST_CASE("WhatTheControlPlaneDoesNeedsNoConversion") {
   CHECK(it.hook.TakeAsked().empty());
 }
 
+TEST_CASE("AnObjectThatGoesWithItsDefinitionIsGoneForLaterWrites") {
+  ConvertedServer it;
+  const auto widget = it.Create("v1", "a", R"({"size": 3})");
+  REQUIRE(widget.ok());
+  REQUIRE(it.server.Delete<Definition>("widgets.example.com").ok());
+  auto definition = it.server.Find<Definition>("widgets.example.com")->CopyAs<Definition>();
+  definition->mutable_metadata()->clear_finalizers();
+  api::MessagePtr labeled = (*widget)->Copy();
+  (*api::MutableMetaOf(labeled.get())->mutable_labels())["app"] = "web";
+  std::vector<client::Write> writes;
+  writes.push_back(client::Write::Update(std::move(labeled)));
+  writes.push_back(client::Write::Update(std::move(definition)));
+  writes.push_back(client::Write::Delete(**widget));
+  CHECK(absl::IsNotFound(it.server.Write(std::move(writes)).status()));
+}
+
 TEST_CASE("WritesOfOneTransactionAreConvertedTogether") {
   ConvertedServer it;
   std::vector<client::Write> writes;

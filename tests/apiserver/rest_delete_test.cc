@@ -247,6 +247,17 @@ TEST_CASE("NothingDependsOnAnEvent") {
   CHECK(api.removed);
 }
 
+TEST_CASE("AFinalizerHoldsAnEvent") {
+  SimServer api;
+  auto event = Named<corev1::Event>("e");
+  event->mutable_involved_object()->set_namespace_("default");
+  event->mutable_metadata()->add_finalizers("example.com/export");
+  REQUIRE(api.Create(std::move(event)).ok());
+  REQUIRE(api.Delete<corev1::Event>("e").ok());
+  CHECK_FALSE(api.removed);
+  CHECK(api.Find<corev1::Event>("e")->meta().has_deletion_timestamp());
+}
+
 TEST_CASE("TheSystemsNamespacesStay") {
   SimServer api;
   CHECK(Text(api.Delete<corev1::Namespace>("default").status()) ==

@@ -371,6 +371,42 @@ TEST_CASE("WritesThatBelongTogetherHappenTogether") {
   CHECK(api.Write({}).ok());
 }
 
+TEST_CASE("ALaterWriteOfATransactionSeesTheEarlierOnes") {
+  const bool dry_run = GENERATE(false, true);
+  SimServer api;
+  const auto created = api.Create(Map("a"));
+  REQUIRE(created.ok());
+  std::vector<client::Write> writes;
+  for (const char* value : {"2", "3", "1"})
+    writes.push_back(client::Write::Update(Map("a", value)));
+  writes.push_back(client::Write::Create(Map("b", "4")));
+  const auto written = api.Write(std::move(writes), dry_run);
+  REQUIRE(written.ok());
+  const auto value_of = [&](int write) {
+    return written->items.at(write).object->As<corev1::ConfigMap>().data().at("value");
+  };
+  CHECK(value_of(0) == (dry_run ? "2" : "1"));
+  CHECK(value_of(2) == "1");
+  CHECK(value_of(3) == "4");
+  CHECK((api.Find<corev1::ConfigMap>("b") == nullptr) == dry_run);
+}
+
+TEST_CASE("AJobStatusWriteDoesNotChangeTheSpec") {
+  SimServer api;
+  REQUIRE(api.Create(MakeJob("once")).ok());
+  const auto change = [](batchv1::Job* job) {
+    job->mutable_spec()->set_parallelism(5);
+    job->mutable_status()->set_active(1);
+  };
+  const auto written = api.Edit<batchv1::Job>("once", change, "status");
+  INFO(Text(written.status()));
+  REQUIRE(written.ok());
+  const auto& job = (*written)->As<batchv1::Job>();
+  CHECK(job.status().active() == 1);
+  CHECK(job.spec().parallelism() == 1);
+  CHECK(job.metadata().generation() == 1);
+}
+
 TEST_CASE("WritesThatMakeNoSenseAreRefusedNotFatal") {
   SimServer api;
   REQUIRE(api.Create(Map("a")).ok());

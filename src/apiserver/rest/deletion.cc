@@ -150,6 +150,7 @@ void Planner::RemoveObjectsOf(const api::Object& definition) {
                     const std::string key(at);
                     Guard(key, object);
                     AddOp(key, object, store::Op::Delete(key));
+                    staged_[key] = {};
                     return true;
                   });
 }
@@ -188,6 +189,11 @@ absl::Status Planner::DeletePod(const api::ObjectPtr& pod, const std::string& ke
 
 absl::Status Planner::DeleteOther(const api::ObjectPtr& old, const std::string& key,
                                   const client::Write& write) {
+  // Events are deleted in bulk, and need no copy unless they have a finalizer.
+  if (&old->resource() == &api::ResourceOf<corev1::Event>() && old->meta().finalizers().empty()) {
+    Remove(key, old);
+    return absl::OkStatus();
+  }
   api::MessagePtr object = old->Copy();
   metav1::ObjectMeta* meta = api::MutableMetaOf(object.get());
   SKIFF_RETURN_IF_ERROR(ApplyPolicy(PolicyOf(write, *old), meta));

@@ -281,8 +281,18 @@ absl::Status Planner::Connect(const api::Object& object, const std::string& subr
 
 store::Txn Planner::TakeTxn() { return std::move(txn_); }
 
+const api::ObjectPtr& Planner::Preview(const Staged& staged) const {
+  if (staged.op >= 0 && staged.object == nullptr) {
+    const google::protobuf::Message& put = *txn_.ops[staged.op].object;
+    api::MessagePtr copy(put.New());
+    copy->MergeFrom(put);
+    staged.object = api::Object::Make(std::move(copy));
+  }
+  return staged.object;
+}
+
 api::ObjectPtr Planner::Find(const std::string& key) const {
-  if (const auto it = staged_.find(key); it != staged_.end()) return it->second;
+  if (const auto it = staged_.find(key); it != staged_.end()) return Preview(it->second);
   return snapshot_->Get(key);
 }
 
@@ -291,7 +301,7 @@ void Planner::Scan(const std::string& prefix,
                    absl::FunctionRef<void(const api::ObjectPtr&)> visit) const {
   auto staged = staged_.lower_bound(prefix);
   const auto next_staged = [&] {
-    if (staged->second != nullptr) visit(staged->second);
+    if (const api::ObjectPtr& object = Preview(staged->second)) visit(object);
     ++staged;
   };
   snapshot_->Scan(prefix, "", [&](absl::string_view key, const api::ObjectPtr& object) {
@@ -381,16 +391,11 @@ void Planner::Put(const std::string& key, const api::ObjectPtr& old, api::Messag
   if (old != nullptr && object->GetDescriptor() == corev1::ResourceQuota::descriptor()) {
     quota_home_ = old->meta().namespace_();
   }
-  api::ObjectPtr staged;
   // What comes with a new namespace has to see it.
-  if (previews_ || (old == nullptr && IsNamespace(*object))) {
-    api::MessagePtr preview(object->New());
-    preview->CopyFrom(*object);
-    staged = api::Object::Make(std::move(preview));
-  }
+  const bool is_staged = previews_ || (old == nullptr && IsNamespace(*object));
   const int op = AddOp(key, old, store::Op::Put(key, std::move(object)));
-  if (staged != nullptr) staged_[key] = staged;
-  outcomes_.push_back({op, nullptr, std::move(staged), false});
+  if (is_staged) staged_[key] = {op};
+  outcomes_.push_back({op, nullptr, env_.dry_run ? Find(key) : nullptr, false});
   outcomes_.back().created = old == nullptr;
 }
 
@@ -402,7 +407,7 @@ void Planner::Remove(const std::string& key, const api::ObjectPtr& old, api::Mes
         api::Object::Make(api::IsCustom(*last) ? AsStored(key, std::move(last)) : std::move(last));
   }
   const int op = AddOp(key, old, store::Op::Delete(key));
-  staged_[key] = nullptr;
+  staged_[key] = {};
   const api::ObjectPtr preview = answer != nullptr ? answer : old;
   outcomes_.push_back({op, nullptr, preview, true, std::move(answer)});
   if (&old->resource() == &api::ResourceOf<apiextensionsv1::CustomResourceDefinition>()) {

@@ -34,8 +34,8 @@ void TakePreconditions(const metav1::Preconditions& wanted, client::Write* write
 
 class Planner {
  public:
-  // `previews`: writes see what the ones before them staged, and outcomes have a preview. What one
-  // write that is really made does not need.
+  // `previews`: writes see what the ones before them staged, and the outcomes of a dry run have a
+  // preview. A single write that is really made needs neither.
   Planner(Env env, std::shared_ptr<const store::Snapshot> snapshot, bool previews);
 
   // kNotFound, kAlreadyExists, kAborted (Conflict), kInvalidArgument, kPermissionDenied: as
@@ -74,6 +74,14 @@ class Planner {
   std::vector<Outcome> TakeOutcomes() { return std::move(outcomes_); }
 
  private:
+  // An object that this transaction puts or deletes.
+  struct Staged {
+    int op = -1;                    // The put in `txn_`; -1 for a deletion.
+    mutable api::ObjectPtr object;  // A copy of what is put, made when it is first read.
+  };
+
+  // Returns null for a deletion.
+  const api::ObjectPtr& Preview(const Staged& staged) const;
   absl::Status Plan(client::Write&& write);
   // What comes in another version than is stored, made over; notes that it was.
   void TakeAsStored(client::Write* write);
@@ -175,7 +183,7 @@ class Planner {
   const std::function<const api::ResourceInfo*(absl::string_view, absl::string_view)> find_kind_;
   store::Txn txn_;
   std::vector<Outcome> outcomes_;
-  std::map<std::string, api::ObjectPtr> staged_;  // By this transaction; null: deleted.
+  std::map<std::string, Staged> staged_;
   std::string quota_home_;
   bool awaits_parts_ = false;
   std::map<std::string, int> updates_;  // The op that changes an object that was there before.

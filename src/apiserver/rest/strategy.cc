@@ -50,8 +50,10 @@ bool SamePart(const Message& a, const Message& b, const FieldDescriptor* part) {
 
 void CopyPart(const Message& from, const FieldDescriptor* part, Message* to) {
   if (from.GetReflection()->HasField(from, part)) {
-    to->GetReflection()->MutableMessage(to, part)->CopyFrom(
-        from.GetReflection()->GetMessage(from, part));
+    // CopyFrom would first search all of the target for the source, by reflection.
+    Message* target = to->GetReflection()->MutableMessage(to, part);
+    target->Clear();
+    target->MergeFrom(from.GetReflection()->GetMessage(from, part));
   } else {
     to->GetReflection()->ClearField(to, part);
   }
@@ -444,16 +446,25 @@ void TakeMeta(const Message& kind, const metav1::ObjectMeta& before, metav1::Obj
   }
 }
 
+// For the most frequent status writes. They usually repeat the stored spec, which then needs no
+// copy.
+template <typename Kind>
+void KeepSpecInPlace(const Kind& before, Kind* now) {
+  if (!api::LooksSame(now->spec(), before.spec())) *now->mutable_spec() = before.spec();
+  metav1::ObjectMeta given;
+  given.Swap(now->mutable_metadata());
+  TakeMeta(*now, before.metadata(), &given, now->mutable_metadata());
+}
+
 void PrepareStatusUpdate(const Env& env, const Message& old, Message* now) {
   if (now->GetDescriptor() == corev1::Pod::descriptor()) {
-    // The most frequent write of all. It usually repeats the stored spec, which then needs no copy.
     const auto& before = static_cast<const corev1::Pod&>(old);
     auto* pod = static_cast<corev1::Pod*>(now);
-    if (!api::LooksSame(pod->spec(), before.spec())) *pod->mutable_spec() = before.spec();
-    metav1::ObjectMeta given;
-    given.Swap(pod->mutable_metadata());
-    TakeMeta(*now, before.metadata(), &given, pod->mutable_metadata());
+    KeepSpecInPlace(before, pod);
     return PreparePodStatus(before, pod);
+  }
+  if (now->GetDescriptor() == batchv1::Job::descriptor()) {
+    return KeepSpecInPlace(static_cast<const batchv1::Job&>(old), static_cast<batchv1::Job*>(now));
   }
   const api::MessagePtr whole(old.New());
   whole->CopyFrom(old);
