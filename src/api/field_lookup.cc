@@ -22,7 +22,7 @@ const FieldDescriptor* FindJsonField(const Descriptor* message, absl::string_vie
       if (const FieldDescriptor* found = FindJsonField(field->message_type(), json_name)) {
         return found;
       }
-    } else if (field->json_name() == std::string(json_name)) {
+    } else if (absl::string_view(field->json_name()) == json_name) {
       return field;
     }
   }

@@ -385,6 +385,7 @@ void CheckPodUpdate(const corev1::Pod& now, const corev1::Pod& old, ErrorList* e
   if (old.spec().scheduling_gates_size() > 0) {
     CheckGatedTarget(now.spec(), old.spec(), path, errors);
   }
+  if (LooksSame(now.spec(), old.spec())) return;
   const corev1::PodSpec rest = WithoutAllowedChanges(now.spec(), old.spec());
   if (!LooksSame(rest, old.spec())) {
     errors->Forbidden(path,
