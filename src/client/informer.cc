@@ -16,6 +16,11 @@ bool IsControlled(const api::Object& object) {
                      [](const auto& owner) { return owner.controller(); });
 }
 
+bool SameOwnerUids(const api::Object& a, const api::Object& b) {
+  return std::ranges::equal(a.meta().owner_references(), b.meta().owner_references(), {},
+                            &metav1::OwnerReference::uid, &metav1::OwnerReference::uid);
+}
+
 }  // namespace
 
 Informer::Informer(Client* client, Executor* executor, const api::ResourceInfo& resource,
@@ -77,7 +82,8 @@ void Informer::Apply(const std::string& key, const api::ObjectPtr& now) {
   const api::ObjectPtr before = it == objects_.end() ? nullptr : it->second;
   if (before == nullptr && now == nullptr) return;
   if (before != nullptr && now != nullptr && before->revision() == now->revision()) return;
-  if (before != nullptr) {
+  const bool same_owners = before != nullptr && now != nullptr && SameOwnerUids(*before, *now);
+  if (before != nullptr && !same_owners) {
     for (const auto& owner : before->meta().owner_references()) {
       const auto owned = owned_.find(owner.uid());
       if (owned == owned_.end()) continue;  // An object may name one owner twice.
@@ -88,7 +94,9 @@ void Informer::Apply(const std::string& key, const api::ObjectPtr& now) {
   if (now == nullptr) {
     objects_.erase(it);
   } else {
-    for (const auto& owner : now->meta().owner_references()) owned_[owner.uid()].insert(key);
+    if (!same_owners) {
+      for (const auto& owner : now->meta().owner_references()) owned_[owner.uid()].insert(key);
+    }
     if (before == nullptr) {
       objects_.emplace(key, now);
     } else {
