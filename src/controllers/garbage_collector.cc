@@ -76,8 +76,10 @@ Plan Foreground(const GarbageObserved& observed) {
   for (const api::ObjectPtr& dependent : observed.dependents) {
     if (!home.empty() && dependent->meta().namespace_() != home) continue;  // It only says so.
     const bool is_leaving = dependent->meta().has_deletion_timestamp();
-    const bool in_circle =
-        !is_leaving && observed.owns_waiting != nullptr && observed.owns_waiting(*dependent);
+    const bool is_leaf =
+        !is_leaving && observed.owns_any != nullptr && !observed.owns_any(*dependent);
+    const bool in_circle = !is_leaving && !is_leaf && observed.owns_waiting != nullptr &&
+                           observed.owns_waiting(*dependent);
     blocked = blocked || (Blocks(*dependent, uid) && !in_circle);
     if (is_leaving) continue;
     if (plan.writes.size() >= size_t{kBurst}) return plan;
@@ -88,7 +90,6 @@ Plan Foreground(const GarbageObserved& observed) {
     // Where each waits for the next one, nobody would ever go.
     if (in_circle) plan.writes.push_back(WithoutBlocking(*dependent));
     client::Write write = client::Write::Delete(*dependent);
-    const bool is_leaf = observed.owns_any != nullptr && !observed.owns_any(*dependent);
     write.propagation_policy = is_leaf ? PolicyByFinalizers(dependent->meta()) : "Foreground";
     plan.writes.push_back(std::move(write));
   }
