@@ -19,9 +19,12 @@ ElasticPool::~ElasticPool() {
 }
 
 void ElasticPool::Run(Executor::Task work) {
-  MutexLock lock(&mutex_);
-  queue_.push_back(std::move(work));
-  if (queue_.size() > idle_ && threads_.size() < max_threads_) StartThread();
+  {
+    MutexLock lock(&mutex_);
+    queue_.push_back(std::move(work));
+    if (queue_.size() > idle_ && threads_.size() < max_threads_) StartThread();
+  }
+  // Outside the lock: a woken thread often preempts this one, and would block on it at once.
   work_added_.NotifyOne();
 }
 

@@ -16,7 +16,7 @@ namespace skiff {
 class ElasticPool final : public WorkPool {
  public:
   explicit ElasticPool(int max_threads) : max_threads_(max_threads) {}
-  // Finishes the work that was given, then joins.
+  // Finishes the work that was given, then joins. Every call of Run must have returned.
   ~ElasticPool() override;
   void Run(Executor::Task work) override;
 
