@@ -15,14 +15,14 @@ enum { kUniqueMountId = 0x4000 }; /* STATX_MNT_ID_UNIQUE */
 enum { kMountPoint = 0x10 };      /* STATMOUNT_MNT_POINT */
 enum { kMostMounts = 16 };
 
-struct mount_request {
+struct MountRequest {
   uint32_t size;
   uint32_t unused;
   uint64_t mount_id;
   uint64_t parameter;
 };
 
-struct mount_reply {
+struct MountReply {
   uint32_t size;
   uint32_t unused;
   uint64_t mask;
@@ -31,11 +31,11 @@ struct mount_reply {
   char after_mount_point[400];
   char strings[512];
 };
-_Static_assert(offsetof(struct mount_reply, strings) == 512, "the layout of struct statmount");
+_Static_assert(offsetof(struct MountReply, strings) == 512, "the layout of struct statmount");
 
 static int is_mounted_on_directory(uint64_t mount_id) {
-  struct mount_request request = {sizeof request, 0, mount_id, kMountPoint};
-  struct mount_reply reply;
+  struct MountRequest request = {sizeof request, 0, mount_id, kMountPoint};
+  struct MountReply reply;
   struct statx info;
   return syscall(kStatmountCall, &request, &reply, sizeof reply, 0) == 0 &&
          (reply.mask & kMountPoint) != 0 &&
@@ -51,7 +51,7 @@ int only_directories_mounted_below(int directory) {
       (info.stx_mask & kUniqueMountId) == 0 || (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0) {
     return 0;
   }
-  struct mount_request request = {sizeof request, 0, info.stx_mnt_id, 0};
+  struct MountRequest request = {sizeof request, 0, info.stx_mnt_id, 0};
   uint64_t mounts[kMostMounts];
   long count = syscall(kListmountCall, &request, mounts, (size_t)kMostMounts, 0);
   if (count < 0 || count == kMostMounts) return 0;
