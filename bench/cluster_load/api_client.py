@@ -98,18 +98,22 @@ class Watch:
     def __init__(self, connection: Connection, pattern: bytes) -> None:
         self.connection = connection
         self.count = 0
+        self.may_end = False  # Whether the server may end it without an error.
+        self.ended = False
         self._pattern = pattern
         self._tail = b""
         connection.on_body = self._search
-        connection.on_end = self._fail
+        connection.on_end = self._end
 
     def _search(self, piece: bytes) -> None:
         text = self._tail + piece
         self.count += text.count(self._pattern)
         self._tail = text[1 - len(self._pattern):]
 
-    def _fail(self) -> None:
-        raise ConnectionError(f"a watch ended early, with status {self.connection.status}")
+    def _end(self) -> None:
+        if not self.may_end or self.connection.status != 200:
+            raise ConnectionError(f"a watch ended early, with status {self.connection.status}")
+        self.ended = True
 
 
 class Client:

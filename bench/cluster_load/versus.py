@@ -25,10 +25,15 @@ def measure_api(cluster: Cluster, count: int) -> dict[str, float]:
         figures[name] = 1000 * statistics.median(client.send_all([request]) for _ in range(5))
     watched = creates(pods[count:])
     watches = [client.watch(PODS) for _ in range(WATCHERS)]
+    for watch in watches:
+        watch.may_end = True  # kube-apiserver ends a watch whose buffer it cannot empty in time.
     begin = time.monotonic()
     client.send_all(watched)
-    client.run_until(lambda: all(watch.count >= len(watched) for watch in watches))
-    figures["watch_events_per_s"] = WATCHERS * len(watched) / (time.monotonic() - begin)
+    client.run_until(lambda: all(watch.ended or watch.count >= len(watched) for watch in watches))
+    delivered = sum(min(watch.count, len(watched)) for watch in watches)
+    figures["watch_events_per_s"] = delivered / (time.monotonic() - begin)
+    if ended := sum(watch.ended for watch in watches):
+        print(f"the server ended {ended} of {WATCHERS} watches early", file=sys.stderr)
     for watch in watches:
         client.stop(watch)
     cluster.delete(each["metadata"]["name"] for each in pods)
