@@ -269,7 +269,6 @@ absl::Status Cgroups::TryToMake(const std::string& group, const Resources& limit
   SKIFF_RETURN_IF_ERROR(MakeDirs(V2(group)));
   for (const auto& [mount, options] : v1_options_) {
     const bool shared = IsShared(options) && (options != "pids" || limits.pids == 0);
-    if (shared && !whole) continue;  // Only containers join it.
     SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(mount, "/", shared ? shared_parent_ : group)));
   }
   SKIFF_RETURN_IF_ERROR(LimitV1(group, limits));
@@ -406,19 +405,13 @@ absl::Status RemoveGroups(const std::string& path) {
 }  // namespace
 
 absl::Status Cgroups::Remove(const std::string& group) const {
-  if (!usable()) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(Kill(group));
   AwaitEmpty(V2(group));
   // The other hierarchies usually have the same children, which saves listing each.
   const std::vector<std::string> children = ChildGroups(V2(group));
-  const auto remove = [&children](const std::string& path) {
+  for (const std::string& path : Paths(group)) {
     for (const std::string& name : children) rmdir(absl::StrCat(path, "/", name).c_str());
-    return RemoveGroups(path);
-  };
-  SKIFF_RETURN_IF_ERROR(remove(V2(group)));
-  for (const auto& [mount, options] : v1_options_) {
-    const std::string path = absl::StrCat(mount, "/", group);
-    SKIFF_RETURN_IF_ERROR(IsShared(options) ? RemoveGroups(path) : remove(path));
+    SKIFF_RETURN_IF_ERROR(RemoveGroups(path));
   }
   return absl::OkStatus();
 }
