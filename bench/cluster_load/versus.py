@@ -6,7 +6,7 @@ import sys
 import time
 
 from api_client import encode
-from control_planes import ControlPlane
+from control_planes import ControlPlane, Kubernetes
 from scheduling import CASES, PODS, Cluster, creates, pod
 
 WATCHERS = 100
@@ -26,7 +26,8 @@ def measure_api(cluster: Cluster, count: int) -> dict[str, float]:
     watched = creates(pods[count:])
     watches = [client.watch(PODS) for _ in range(WATCHERS)]
     for watch in watches:
-        watch.may_end = True  # kube-apiserver ends a watch whose buffer it cannot empty in time.
+        # kube-apiserver ends a watch whose buffer it cannot empty in time. Skiff must keep all.
+        watch.may_end = isinstance(cluster.plane, Kubernetes)
     begin = time.monotonic()
     client.send_all(watched)
     client.run_until(lambda: all(watch.ended or watch.count >= len(watched) for watch in watches))
