@@ -5,7 +5,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "capi/internal.h"
-#include "cluster/members_json.h"
+#include "cluster/membership/members_json.h"
 
 using skiff::capi::Check;
 using skiff::capi::Guard;

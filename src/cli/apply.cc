@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "cli/commands.h"
 #include "cli/targets.h"
-#include "cluster/three_way.h"
+#include "cluster/objects/three_way.h"
 
 namespace skiff::cli {
 namespace {

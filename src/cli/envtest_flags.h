@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cluster/api_overrides.h"
+#include "cluster/serving/api_overrides.h"
 
 namespace skiff::cli {
 

@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "cli/running_cluster.h"
-#include "cluster/images.h"
+#include "cluster/nodes/images.h"
 
 namespace skiff::cli {
 namespace {

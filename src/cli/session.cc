@@ -12,7 +12,7 @@
 #include "api/resource.h"
 #include "base/status.h"
 #include "cli/running_cluster.h"
-#include "cluster/kind_name.h"
+#include "cluster/objects/kind_name.h"
 
 namespace skiff::cli {
 namespace {

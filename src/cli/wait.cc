@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "cli/commands.h"
 #include "cli/targets.h"
-#include "cluster/wait_condition.h"
+#include "cluster/objects/wait_condition.h"
 
 namespace skiff::cli {
 namespace {

@@ -2,11 +2,11 @@
 
 #include "base/notification.h"
 #include "base/status.h"
-#include "cluster/job_result.h"
 #include "cluster/local_cluster.h"
-#include "cluster/log_stream.h"
-#include "cluster/subscription.h"
-#include "cluster/user_client.h"
+#include "cluster/objects/log_stream.h"
+#include "cluster/objects/subscription.h"
+#include "cluster/objects/user_client.h"
+#include "cluster/workloads/job_result.h"
 
 namespace skiff {
 namespace cluster {

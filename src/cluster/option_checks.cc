@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
-#include "cluster/extensions.h"
+#include "cluster/extensions/extensions.h"
 #include "controllers/controllers.h"
 #include "node/pressure.h"
 #include "runtime/rootless/id_mapping.h"

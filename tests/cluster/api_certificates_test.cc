@@ -1,5 +1,5 @@
 // The authority of the API is made once and kept; what is damaged is refused, never replaced.
-#include "cluster/api_certificates.h"
+#include "cluster/serving/api_certificates.h"
 
 #include <catch2/catch.hpp>
 #include <filesystem>
@@ -7,7 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/api_listen.h"
+#include "cluster/serving/api_listen.h"
 #include "tests/temp_dir.h"
 
 namespace skiff::cluster {

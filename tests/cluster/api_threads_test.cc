@@ -1,4 +1,4 @@
-#include "cluster/api_threads.h"
+#include "cluster/serving/api_threads.h"
 
 #include "apiserver/http/transport.h"
 #include "http/bind.h"

@@ -1,4 +1,4 @@
-#include "cluster/control_plane.h"
+#include "cluster/control_plane/control_plane.h"
 
 #include <catch2/catch.hpp>
 #include <filesystem>

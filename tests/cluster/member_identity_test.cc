@@ -1,5 +1,5 @@
 // Who a member is, in tokens and files.
-#include "cluster/member_identity.h"
+#include "cluster/membership/member_identity.h"
 
 #include <sys/stat.h>
 

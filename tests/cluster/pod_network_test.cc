@@ -1,5 +1,5 @@
 // The file that says which network the pods of a cluster have.
-#include "cluster/pod_network.h"
+#include "cluster/nodes/pod_network.h"
 
 #include <catch2/catch.hpp>
 #include <filesystem>

@@ -1,6 +1,6 @@
 // Watches that list again by themselves. The API is a table in memory whose watches the test feeds
 // and breaks; the loop is a real one, for ending a subscription blocks on it.
-#include "cluster/subscription.h"
+#include "cluster/objects/subscription.h"
 
 #include <catch2/catch.hpp>
 

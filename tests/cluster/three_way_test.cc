@@ -1,9 +1,9 @@
-#include "cluster/three_way.h"
+#include "cluster/objects/three_way.h"
 
 #include <catch2/catch.hpp>
 
 #include "api/types.h"
-#include "cluster/wait_condition.h"
+#include "cluster/objects/wait_condition.h"
 
 namespace skiff::cluster {
 namespace {

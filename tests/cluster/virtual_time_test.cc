@@ -1,5 +1,5 @@
 // Time that stands still but when it is let pass.
-#include "cluster/virtual_time.h"
+#include "cluster/harness/virtual_time.h"
 
 #include <catch2/catch.hpp>
 

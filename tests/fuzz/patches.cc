@@ -8,7 +8,7 @@
 #include "api/patch.h"
 #include "api/types.h"
 #include "base/status.h"
-#include "cluster/three_way.h"
+#include "cluster/objects/three_way.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace skiff::fuzz {

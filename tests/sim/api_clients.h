@@ -11,7 +11,7 @@
 #include <string>
 
 #include "base/rng.h"
-#include "cluster/member_group.h"
+#include "cluster/membership/member_group.h"
 #include "tests/sim/storm_record.h"
 
 namespace skiff::sim {

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/virtual_time.h"
+#include "cluster/harness/virtual_time.h"
 #include "tests/sim/member_loop.h"
 
 namespace skiff::sim {

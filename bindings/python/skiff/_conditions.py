@@ -1,4 +1,4 @@
-"""The conditions of `wait` on a Connection; src/cluster/wait_condition.cc has the same grammar."""
+"""The conditions of `wait` on a Connection, as in src/cluster/objects/wait_condition.cc."""
 from __future__ import annotations
 
 import json

@@ -14,7 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "cli/running_cluster.h"
-#include "cluster/images.h"
+#include "cluster/nodes/images.h"
 
 namespace skiff::cli::compose {
 namespace {

@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
-#include "cluster/api_certificates.h"
-#include "cluster/member_identity.h"
+#include "cluster/membership/member_identity.h"
+#include "cluster/serving/api_certificates.h"
 #include "skiff/worker.h"
 
 namespace skiff {

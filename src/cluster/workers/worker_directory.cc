@@ -14,8 +14,8 @@
 #include "base/public_key.h"
 #include "base/status.h"
 #include "cluster/home.h"
-#include "cluster/members.h"
-#include "cluster/secret_file.h"
+#include "cluster/membership/members.h"
+#include "cluster/serving/secret_file.h"
 
 namespace skiff::cluster {
 namespace {

@@ -12,7 +12,7 @@
 #include "apiserver/auth/node_identity.h"
 #include "base/certificate.h"
 #include "client/remote/worker_protocol.h"
-#include "cluster/control_plane.h"
+#include "cluster/control_plane/control_plane.h"
 #include "cluster/workers/image_server.h"
 #include "http/message.h"
 

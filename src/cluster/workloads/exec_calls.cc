@@ -3,8 +3,8 @@
 #include "apiserver/http/pod_host.h"
 #include "base/mutex.h"
 #include "base/status.h"
-#include "cluster/await.h"
-#include "cluster/callback.h"
+#include "cluster/extensions/callback.h"
+#include "cluster/objects/await.h"
 #include "cluster/workloads/workload_calls.h"
 #include "cluster/workloads/workload_pods.h"
 

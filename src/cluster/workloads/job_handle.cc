@@ -1,5 +1,5 @@
 #include "base/status.h"
-#include "cluster/job_result.h"
+#include "cluster/workloads/job_result.h"
 #include "skiff/jobs.h"
 
 namespace skiff {

@@ -8,7 +8,7 @@
 #include "api/scale.h"
 #include "base/clock.h"
 #include "base/status.h"
-#include "cluster/await.h"
+#include "cluster/objects/await.h"
 #include "cluster/workloads/job_manifest.h"
 #include "cluster/workloads/workload_pods.h"
 #include "k8s.io/api/autoscaling/v1/generated.pb.h"

@@ -5,8 +5,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "client/node_api.h"
-#include "cluster/objects.h"
-#include "cluster/open_streams.h"
+#include "cluster/objects/objects.h"
+#include "cluster/objects/open_streams.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cluster {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "cluster/objects.h"
+#include "cluster/objects/objects.h"
 
 namespace skiff::cluster {
 

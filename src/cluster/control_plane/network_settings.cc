@@ -1,0 +1,138 @@
+#include "cluster/control_plane/network_settings.h"
+
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/ipv4.h"
+#include "base/status.h"
+#include "cluster/membership/member_identity.h"
+#include "cluster/membership/members.h"
+#include "cluster/serving/secret_file.h"
+#include "k8s.io/api/networking/v1/generated.pb.h"
+#include "store/snapshot_file.h"
+
+namespace skiff::cluster {
+namespace {
+
+std::string NetworkFile(const std::string& home) { return home + "/network.json"; }
+
+absl::Status StoreNetwork(const api::ClusterNetwork& network, const std::string& home) {
+  const std::string path = NetworkFile(home);
+  const std::string text = network.Encode();
+  if (!text.empty()) return WriteSecretFile(path, text + "\n");
+  if (unlink(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, path);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ClusterNetwork> LoadNetwork(const std::string& home) {
+  const std::string path = NetworkFile(home);
+  const absl::StatusOr<std::string> text = ReadWholeFile(path);
+  if (absl::IsNotFound(text.status())) return api::ClusterNetwork();
+  SKIFF_RETURN_IF_ERROR(text.status());
+  absl::StatusOr<api::ClusterNetwork> network = api::ClusterNetwork::Decode(*text);
+  if (network.ok() && !text->empty()) return network;
+  return absl::DataLossError(
+      absl::StrCat(path, " is damaged: ", network.ok() ? "it is empty" : network.status().message(),
+                   "; put back a copy, or restore a snapshot into a new data directory"));
+}
+
+// Returns the settings of the cluster that a new member joins, or nothing if it starts a cluster.
+absl::StatusOr<std::optional<api::ClusterNetwork>> JoinedNetwork(const ClusterOptions& options,
+                                                                 const std::string& home) {
+  if (!options.member) return std::nullopt;
+  // An interrupted first start has saved the identity already. IdentifyMember reports errors.
+  absl::StatusOr<MemberIdentity> identity = LoadIdentity(home + "/member");
+  if (!identity.ok()) identity = DecodeToken(options.member->token);
+  if (!identity.ok() || !identity->joined()) return std::nullopt;
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network,
+                         api::ClusterNetwork::Decode(identity->network));
+  return network;
+}
+
+absl::StatusOr<api::ClusterNetwork> KeepNetwork(const api::ClusterNetwork& stored,
+                                                const api::NetworkSettings& settings) {
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork wanted, stored.With(settings));
+  const std::array<std::string, 3> rows[] = {
+      {"cluster_cidr", stored.cluster_cidr, wanted.cluster_cidr},
+      {"service_cidr", stored.service_cidr, wanted.service_cidr},
+      {"service_node_port_range", stored.NodePortRange(), wanted.NodePortRange()},
+      {"cluster_domain", stored.domain, wanted.domain}};
+  for (const auto& [option, before, now] : rows) {
+    if (before.empty() || before == now) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "option ", option, ": the cluster was created with ", before, " and cannot change to ", now,
+        "; leave the option out, or create a new cluster in another data directory"));
+  }
+  return wanted;
+}
+
+// Adds the options that are not stored. It runs before a new cluster's settings are written, so
+// that a refused start fixes nothing.
+absl::StatusOr<api::ClusterNetwork> WithAddOnOptions(api::ClusterNetwork network,
+                                                     const ClusterOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(network.add_ons, api::AddOns::Parse(absl::StrJoin(options.disable, ","),
+                                                             options.load_balancer_pool));
+  const std::optional<api::AddressPool>& pool = network.add_ons.load_balancer_pool;
+  for (const std::string& text : {network.cluster_cidr, network.service_cidr}) {
+    const absl::StatusOr<Subnet> range = Subnet::Parse(text);
+    if (pool && range.ok() && (pool->Contains(range->base) || range->Contains(pool->first))) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "option load_balancer_pool: \"", options.load_balancer_pool, "\" overlaps ", text,
+          ", a range of pods or Services; choose unused addresses of the nodes' subnet"));
+    }
+  }
+  return network;
+}
+
+}  // namespace
+
+absl::StatusOr<api::ClusterNetwork> NetworkOf(const ClusterOptions& options,
+                                              const std::optional<api::ClusterNetwork>& stored) {
+  const api::NetworkSettings settings = {options.cluster_cidr, options.service_cidr,
+                                         options.service_node_port_range, options.cluster_domain};
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, stored
+                                                          ? KeepNetwork(*stored, settings)
+                                                          : api::ClusterNetwork().With(settings));
+  return WithAddOnOptions(std::move(network), options);
+}
+
+absl::StatusOr<api::ClusterNetwork> ResolveNetwork(const ClusterOptions& options,
+                                                   const std::string& home) {
+  if (options.data_dir.empty()) return NetworkOf(options, std::nullopt);
+  if (HasStore(home)) {
+    SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork stored, LoadNetwork(home));
+    return NetworkOf(options, stored);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::optional<api::ClusterNetwork> joined,
+                         JoinedNetwork(options, home));
+  SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork network, NetworkOf(options, joined));
+  SKIFF_RETURN_IF_ERROR(StoreNetwork(network, home));
+  return network;
+}
+
+absl::StatusOr<api::ClusterNetwork> NetworkOfSnapshot(const std::string& snapshot_path) {
+  const std::string key =
+      store::Key(api::ResourceOf<networkingv1::ServiceCIDR>(), "", "kubernetes");
+  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr cidr, store::FindInSnapshot(snapshot_path, key));
+  std::string text;
+  if (cidr != nullptr && cidr->meta().annotations().contains(api::kNetworkAnnotation)) {
+    text = cidr->meta().annotations().at(api::kNetworkAnnotation);
+  }
+  absl::StatusOr<api::ClusterNetwork> network = api::ClusterNetwork::Decode(text);
+  SKIFF_RETURN_IF_ERROR(Annotate(
+      network.status(), absl::StrCat(snapshot_path, ": annotation ", api::kNetworkAnnotation,
+                                     " of ServiceCIDR kubernetes")));
+  return network;
+}
+
+absl::Status RestoreNetwork(const std::string& snapshot_path, const std::string& home) {
+  SKIFF_ASSIGN_OR_RETURN(const api::ClusterNetwork network, NetworkOfSnapshot(snapshot_path));
+  return network.Encode().empty() ? absl::OkStatus() : StoreNetwork(network, home);
+}
+
+}  // namespace skiff::cluster

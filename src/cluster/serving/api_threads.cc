@@ -1,0 +1,103 @@
+#include "cluster/serving/api_threads.h"
+
+#include <algorithm>
+
+#include "apiserver/http/answer.h"
+#include "base/notification.h"
+#include "base/run_on_loop.h"
+#include "cluster/membership/member_group.h"
+#include "cluster/workers/worker_routes.h"
+
+namespace skiff::cluster {
+namespace {
+
+// Beyond them the store, which has one thread, is what a write waits for.
+constexpr unsigned int kMostThreads = 4;
+
+}  // namespace
+
+ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
+                       std::shared_ptr<const apiserver::http::Access> access,
+                       std::shared_ptr<const apiserver::FrontProxy> front_proxy,
+                       client::NodeDirectory* nodes, Metrics* metrics)
+    : access_(std::move(access)),
+      front_proxy_(std::move(front_proxy)),
+      nodes_(nodes),
+      metrics_(metrics),
+      threads_(std::min(uv_available_parallelism(), kMostThreads)) {
+  apiserver::http::ConnectionLimits limits;
+  limits.reject = apiserver::http::Refusal;
+  limits.servers = threads_.size();
+  limits.parser.in_parts = apiserver::http::IsProxied;
+  for (Thread& thread : threads_) {
+    thread.loop = std::make_unique<UvExecutor>("skiff-api");
+    thread.http = std::make_unique<apiserver::http::HttpServer>(
+        thread.loop.get(), limits,
+        [this, &thread](std::shared_ptr<apiserver::http::Exchange> exchange) {
+          if (worker_routes_ != nullptr &&
+              exchange->request().path.starts_with(client::kWorkerRoutes)) {
+            return worker_routes_->Handle(exchange, thread.loop.get());
+          }
+          if (thread.handlers.empty()) {
+            return apiserver::http::SendError(*exchange, UnreachableMembers());
+          }
+          thread.handlers.begin()->second->Handle(std::move(exchange));
+        },
+        tls);
+  }
+  listener_ = std::make_unique<apiserver::http::Listener>(
+      threads_.front().loop.get(), [this](UniqueFd connection) { Take(std::move(connection)); });
+}
+
+ApiThreads::~ApiThreads() {
+  Close();
+  Stop();
+}
+
+// Whoever has the fewest.
+void ApiThreads::Take(UniqueFd connection) {
+  const auto least =
+      std::min_element(threads_.begin(), threads_.end(), [](const Thread& a, const Thread& b) {
+        return a.http->connections() < b.http->connections();
+      });
+  least->http->Take(std::move(connection));
+}
+
+void ApiThreads::Serve(int member, const std::string& address, apiserver::Server* server,
+                       std::function<bool()> leads) {
+  std::vector<Notification> done(threads_.size());
+  for (size_t i = 0; i < threads_.size(); ++i) {
+    threads_[i].loop->Post([&, i] {
+      Thread& thread = threads_[i];
+      thread.handlers.erase(member);
+      if (server != nullptr) {
+        auto handler = std::make_unique<apiserver::http::ApiHandler>(
+            server, thread.loop.get(), nodes_, metrics_, access_, openapi_);
+        handler->SetAddress(address);
+        thread.handlers[member] = std::move(handler);
+      }
+      done[i].Notify();
+    });
+  }
+  for (Notification& one : done) one.WaitForNotification();
+  RunOnLoop(threads_.front().loop.get(), [&] {
+    aggregators_.erase(member);
+    if (server == nullptr) return;
+    aggregators_[member] = std::make_unique<apiserver::Aggregator>(
+        server, threads_.front().loop.get(), std::make_unique<HttpsClient>(), front_proxy_,
+        std::move(leads));
+  });
+}
+
+void ApiThreads::Close() {
+  listener_->Close();
+  for (const Thread& thread : threads_) thread.http->Close();
+  RunOnLoop(threads_.front().loop.get(), [this] { aggregators_.clear(); });
+}
+
+void ApiThreads::Stop() {
+  for (const Thread& thread : threads_) thread.loop->Stop();
+  for (Thread& thread : threads_) thread.handlers.clear();
+}
+
+}  // namespace skiff::cluster
