@@ -1,59 +1,52 @@
 """Hosts on one LAN, each a network namespace with its own `skiff` process and data directory."""
 
 import contextlib
-import importlib.util
 import os
 import pathlib
 import socket
 import struct
 import subprocess
-import sys
 import threading
 import uuid
 
-TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path += [str(TESTS / folder) for folder in ("services", "workers")]
-import hosts
-import machines
-import real_cluster
+import support
+from support import PATIENCE, eventually, hosts, image, machines, real_cluster
 
-CLONE_NEWNS = 0x20000
 CLUSTER_DNS = "10.96.0.10"
 IP_MTU_DISCOVER, IP_PMTUDISC_DO, IP_MTU = 10, 2, 14
 
 
 class Lan:
-    def __init__(self, cleanup):
-        self.cleanup = cleanup
-        self.directory = machines.temporary_directory(cleanup)
+    """With `booted`, each host is a hosts.Host; otherwise it is only a network namespace."""
+
+    def __init__(self, cleanup, booted=False):
+        self.cleanup, self.booted = cleanup, booted
+        self.directory = support.temporary_directory(cleanup)
         self.switch = hosts.Namespace.new()
         cleanup(self.switch.close)
         self.switch.sh("ip link add lan type bridge; ip link set lan up")
         self.count = 0
 
-    def _host(self, name):
+    def host(self, name):
+        """A new host at the next address of 192.0.2.0/24, which is its `ip`."""
         self.count += 1
-        host = hosts.Namespace.new()
+        self.cleanup(remove_cgroups, self.directory / name)
+        host = (hosts.Host if self.booted else hosts.Namespace).new()
         self.cleanup(host.close)
         host.ip = f"192.0.2.{self.count}"
         self.switch.sh(f"ip link add {name} up master lan type veth peer eth0 netns {host.path}")
         host.sh(f"ip address add {host.ip}/24 dev eth0; ip link set eth0 up")
-        self.cleanup(remove_cgroups, self.directory / name)
+        if self.booted:
+            host.boot(name)
         return host
 
     def server(self, name, *flags):
-        host = self._host(name)
-        made = machines.Server(self.directory, name, self.cleanup, *flags, ip=host.ip,
-                               enter=host.entered)
-        made.host = host
-        return made
+        host = self.host(name)
+        return machines.Server(self.directory, name, self.cleanup, *flags, ip=host.ip, host=host)
 
     def worker(self, name):
-        host = self._host(name)
-        made = machines.Worker(self.directory, name, self.cleanup, "--name", name,
-                               enter=host.entered)
-        made.host = host
-        return made
+        return machines.Worker(self.directory, name, self.cleanup, "--name", name,
+                               host=self.host(name))
 
     @contextlib.contextmanager
     def unplugged(self, machine):
@@ -67,39 +60,18 @@ class Lan:
     def pod(self, api, name, node, container=(), **spec):
         """A running pod labelled app=NAME with an echo server on port 8080."""
         marker = uuid.uuid4().hex
-        made = real_cluster.kubectl_support.pod(name, f"echo I am {name}; exec sleep 1000",
-                                                nodeName=node, restartPolicy="Always", **spec)
+        made = image.pod(name, f"echo I am {name}; exec sleep 1000",
+                         nodeName=node, restartPolicy="Always", **spec)
         made["metadata"]["labels"] = {"app": name}
         made["spec"]["containers"][0].update(container, env=[{"name": "MARKER", "value": marker}])
         api.call("POST", machines.PODS, made)
-        machines.eventually(lambda: api.phase(name), "Running")
-        pod = real_cluster.Pod(name, machines.eventually(lambda: pid_with(marker)),
+        eventually(lambda: api.phase(name), "Running")
+        pod = real_cluster.Pod(name, eventually(lambda: real_cluster.pid_with(marker)),
                                api.get(f"{machines.PODS}/{name}")["status"]["podIP"])
         pod.marker = marker
         self.cleanup(pod.close)
         self.cleanup(hosts.EchoServer(pod, name).close)
         return pod
-
-
-def load(path):
-    """Imports a helper of another test folder, several of which are named support.py."""
-    spec = importlib.util.spec_from_file_location(path, TESTS / path)
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
-
-
-def pids_with(marker):
-    found = []
-    for entry in pathlib.Path("/proc").glob("[0-9]*/environ"):
-        with contextlib.suppress(OSError):
-            if marker.encode() in entry.read_bytes():
-                found.append(int(entry.parent.name))
-    return found
-
-
-def pid_with(marker):
-    return min(pids_with(marker), default=None)
 
 
 def remove_cgroups(data_dir):
@@ -118,7 +90,7 @@ def remove_cgroups(data_dir):
                     os.rmdir(group)
         return not [*root.glob(name), *root.glob(f"*/{name}")]
 
-    machines.eventually(removed)
+    eventually(removed)
 
 
 def resolve(pod, name, kind):
@@ -150,13 +122,13 @@ class LongStream:
     """One TCP connection between two pods that carries numbered blocks there and back."""
 
     def __init__(self, source, target):
-        with target.socket(timeout=machines.PATIENCE) as listener:
+        with target.socket(timeout=PATIENCE) as listener:
             listener.bind((target.ip, 9000))
             listener.listen()
-            self.near = source.socket(timeout=machines.PATIENCE)
+            self.near = source.socket(timeout=PATIENCE)
             self.near.connect((target.ip, 9000))
             self.far = listener.accept()[0]
-        self.far.settimeout(machines.PATIENCE)
+        self.far.settimeout(PATIENCE)
         self.blocks, self.failure, self.stopping = 0, None, threading.Event()
         self.thread = threading.Thread(target=self._run, daemon=True)
         self.thread.start()
@@ -178,7 +150,7 @@ class LongStream:
 
     def assert_flows(self):
         before = self.blocks
-        machines.eventually(lambda: self.failure or self.blocks > before + 1)
+        eventually(lambda: self.failure or self.blocks > before + 1)
         assert self.failure is None, self.failure
 
     def close(self):
@@ -190,7 +162,7 @@ class LongStream:
 
 def main():
     """As hosts.main, with a /run of its own: the nodes' pinned namespaces end with the test."""
-    if os.geteuid() == 0:
-        assert hosts.LIBC.unshare(CLONE_NEWNS) == 0
-        subprocess.run("mount --make-rprivate / && mount -t tmpfs run /run", shell=True, check=True)
-    hosts.main()
+    support.require(image.BUSYBOX, root=True)
+    support.isolate(mounts=True)
+    subprocess.run(["mount", "-t", "tmpfs", "run", "/run"], check=True)
+    support.main()

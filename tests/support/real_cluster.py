@@ -7,22 +7,16 @@ import http.client
 import json
 import os
 import pathlib
-import shutil
 import signal
 import ssl
-import subprocess
-import sys
-import tempfile
 import urllib.parse
 import uuid
 
 import yaml
-from hosts import PATIENCE, EchoServer, Namespace, eventually
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "kubectl"))
-import support as kubectl_support
+from support import SKIFF, image, start, temporary_directory
+from support.hosts import PATIENCE, EchoServer, Namespace, eventually
 
-SKIFF = os.path.abspath(kubectl_support.SKIFF)
 SERVICES = "/api/v1/namespaces/default/services"
 PODS = "/api/v1/namespaces/default/pods"
 
@@ -33,12 +27,18 @@ class Pod(Namespace):
         self.name, self.pid, self.ip = name, pid, address
 
 
-def _pid_with(marker):
+def pids_with(marker):
+    """The processes that have `marker` in their environment."""
+    found = []
     for entry in pathlib.Path("/proc").glob("[0-9]*/environ"):
         with contextlib.suppress(OSError):
             if marker.encode() in entry.read_bytes():
-                return int(entry.parent.name)
-    return None
+                found.append(int(entry.parent.name))
+    return found
+
+
+def pid_with(marker):
+    return min(pids_with(marker), default=None)
 
 
 class Cluster:
@@ -46,11 +46,8 @@ class Cluster:
 
     def __init__(self, host, cleanup, *flags, binary=SKIFF):
         self.host, self.cleanup, self.flags = host, cleanup, flags
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="skiff-services-"))
-        cleanup(shutil.rmtree, self.directory, ignore_errors=True)
-        kubectl_support.write_image(self.directory / "image.tar")
-        subprocess.run([binary, "image", "load", "--data-dir", self.directory / "data",
-                        self.directory / "image.tar"], check=True, stdout=subprocess.DEVNULL)
+        self.directory = temporary_directory(cleanup)
+        image.load_image(self.directory / "data", self.directory / "image.tar", binary)
         self.process = None
         self.start(binary)
         cleanup(self.stop)
@@ -59,12 +56,10 @@ class Cluster:
         config = self.directory / "kubeconfig"
         config.unlink(missing_ok=True)
         listen = [] if "--listen" in self.flags else ["--listen", "127.0.0.1:0"]
-        with self.host.entered(), open(self.directory / "log", "ab") as log:
-            self.process = subprocess.Popen(
-                [binary, "dev", "--data-dir", self.directory / "data", "--kubeconfig", config,
-                 *listen, *self.flags], stdout=subprocess.PIPE, stderr=log,
-                env=dict(os.environ, HOME=str(self.directory)))
-        assert self.process.stdout.readline().startswith(b"ready"), self.log()
+        self.process = start(
+            "dev", "--data-dir", self.directory / "data", "--kubeconfig", config, *listen,
+            *self.flags, binary=binary, host=self.host, log=self.directory / "log",
+            env=dict(os.environ, HOME=str(self.directory)))
         settings = yaml.safe_load(config.read_text())
         self.url = urllib.parse.urlparse(settings["clusters"][0]["cluster"]["server"])
         user = settings["users"][0]["user"]
@@ -81,9 +76,7 @@ class Cluster:
             return 0
         if self.process.poll() == -signal.SIGKILL:
             self.start()
-        self.process.send_signal(how)
-        code = self.process.wait(PATIENCE)
-        self.process.stdout.close()
+        code = self.process.stop(how, PATIENCE)
         if how != signal.SIGKILL:
             self.process = None
         return code
@@ -122,14 +115,14 @@ class Cluster:
     def pod(self, name, labels=None, ports=(), serve=(8080,), name_space="default", **spec):
         """A running pod with an echo server on the ports `serve`."""
         marker = uuid.uuid4().hex
-        made = kubectl_support.pod(name, "trap exit TERM; sleep 1000 & wait", **spec)
+        made = image.pod(name, "trap exit TERM; sleep 1000 & wait", **spec)
         made["metadata"]["labels"] = labels or {}
         made["spec"]["containers"][0].update(env=[{"name": "MARKER", "value": marker}],
                                              ports=list(ports))
         pods = f"/api/v1/namespaces/{name_space}/pods"
         self.call("POST", pods, made)
         eventually(lambda: self.call("GET", f"{pods}/{name}")["status"]["phase"], "Running")
-        pod = Pod(name, eventually(lambda: _pid_with(marker)),
+        pod = Pod(name, eventually(lambda: pid_with(marker)),
                   self.call("GET", f"{pods}/{name}")["status"]["podIP"])
         self.cleanup(pod.close)
         if serve:
@@ -138,7 +131,7 @@ class Cluster:
 
     def output_of(self, name, script, **spec):
         """What a shell script prints in a new pod."""
-        self.call("POST", PODS, kubectl_support.pod(name, script, **spec))
+        self.call("POST", PODS, image.pod(name, script, **spec))
         eventually(lambda: self.call("GET", f"{PODS}/{name}")["status"]["phase"]
                    in ("Succeeded", "Failed"))
         return self.call("GET", f"{PODS}/{name}/log")

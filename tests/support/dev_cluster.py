@@ -1,10 +1,7 @@
 """A cluster for clients to talk to: `skiff dev` with simulated pods, on a port that the system
 chose."""
 
-import os
-import subprocess
-
-SKIFF = os.environ.get("SKIFF_BINARY", "build/skiff")
+from support import Daemon
 
 
 class DevCluster:
@@ -14,26 +11,16 @@ class DevCluster:
         self.kubeconfig = f"{directory}/kubeconfig"
         self.log = f"{directory}/skiff.log"
         self.url = None  # Known inside the `with`.
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                [SKIFF, "dev", "--runtime", "fake", "--nodes", str(nodes), "--listen",
-                 listen, "--kubeconfig", self.kubeconfig],
-                stdout=subprocess.PIPE, stderr=log, text=True)
+        self.process = Daemon("dev", "--runtime", "fake", "--nodes", str(nodes), "--listen", listen,
+                              "--kubeconfig", self.kubeconfig, log=self.log)
 
     def __enter__(self):
-        line = self.process.stdout.readline()
-        if not line.startswith("ready at "):
-            self.process.kill()
-            self.process.wait()
-            with open(self.log, encoding="utf-8", errors="replace") as log:
-                raise RuntimeError(f"skiff dev said {line!r}: {log.read()}")
-        self.url = line.split()[2]
+        self.process.await_ready()
+        self.url = self.process.url
         return self
 
     def __exit__(self, *_):
-        self.process.terminate()
-        self.process.wait(timeout=60)
-        self.process.stdout.close()
+        self.process.stop()
 
     def kubeconfig_for(self, namespace, path):
         """Writes a kubeconfig whose commands are about `namespace` when they name none."""

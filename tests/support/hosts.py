@@ -2,27 +2,22 @@
 
 import collections
 import contextlib
-import ctypes
+import functools
 import os
 import selectors
 import socket
 import subprocess
-import sys
 import threading
-import time
-import unittest
 
-CLONE_NEWNET = 0x40000000
-LIBC = ctypes.CDLL(None, use_errno=True)
+import support
+from support.image import BUSYBOX
+from support.running import CLONE_NEWNET, CLONE_NEWPID, CLONE_NEWUTS, LIBC, checked
+
 PATIENCE = 30  # Seconds, for what should happen at once.
 TCP, UDP = socket.SOCK_STREAM, socket.SOCK_DGRAM
 
 Answer = collections.namedtuple("Answer", "server client")
-
-
-def _checked(result):
-    if result != 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+eventually = functools.partial(support.eventually, patience=PATIENCE)
 
 
 class Namespace:
@@ -35,9 +30,9 @@ class Namespace:
     def new(cls):
         """A host that has only loopback."""
         own = cls()
-        _checked(LIBC.unshare(CLONE_NEWNET))
+        checked(LIBC.unshare(CLONE_NEWNET))
         made = cls()
-        _checked(LIBC.setns(own.fd, CLONE_NEWNET))
+        checked(LIBC.setns(own.fd, CLONE_NEWNET))
         own.close()
         made.sh("ip link set lo up")
         return made
@@ -52,16 +47,22 @@ class Namespace:
     @contextlib.contextmanager
     def entered(self):
         own = Namespace()
-        _checked(LIBC.setns(self.fd, CLONE_NEWNET))
+        checked(LIBC.setns(self.fd, CLONE_NEWNET))
         try:
             yield
         finally:
-            _checked(LIBC.setns(own.fd, CLONE_NEWNET))
+            checked(LIBC.setns(own.fd, CLONE_NEWNET))
             own.close()
 
-    def sh(self, script):
+    @contextlib.contextmanager
+    def spawning(self, _daemon=None):
+        """A process that starts in this context, behind the words it yields, runs on the host."""
         with self.entered():
-            done = subprocess.run(["sh", "-ec", script], capture_output=True, text=True,
+            yield []
+
+    def sh(self, script):
+        with self.spawning() as prefix:
+            done = subprocess.run([*prefix, "sh", "-ec", script], capture_output=True, text=True,
                                   check=False)
         assert done.returncode == 0, f"{script}: {done.returncode}: {done.stdout}{done.stderr}"
         return done.stdout
@@ -86,6 +87,61 @@ class Namespace:
             except OSError as error:
                 return _failure(error)
             return exchange(client)
+
+
+class Host(Namespace):
+    """A host that also has its own processes, mounts, /run and host name, and can lose power.
+
+    It shares files and cgroups with the machine. Its network namespace outlives `power_off`.
+    """
+
+    # The init process reaps orphans by ignoring SIGCHLD, and ends when its input is closed.
+    INIT = "mount -t tmpfs run /run; echo up; exec env --ignore-signal=CHLD cat"
+
+    def __init__(self, path="/proc/thread-self/ns/net"):
+        super().__init__(path)
+        self.init, self.daemons = None, []
+
+    def boot(self, name):
+        with self.entered():
+            self.init = subprocess.Popen(
+                ["unshare", "--uts", "--mount", "--pid", "--kill-child", "--mount-proc", "sh",
+                 "-ec", f"hostname {name}; {self.INIT}"],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        assert self.init.stdout.readline() == b"up\n", f"the host {name} did not boot"
+
+    def power_off(self):
+        """Kills every process of the host at once. `boot` starts it again, with an empty /run."""
+        if self.init is None:
+            return
+        self.init.stdin.close()
+        for daemon in self.daemons:  # A PID namespace ends only when its processes are reaped.
+            daemon.wait(PATIENCE)
+        self.init.wait(PATIENCE)
+        self.init.stdout.close()
+        self.init, self.daemons = None, []
+
+    def close(self):
+        self.power_off()
+        super().close()
+
+    @contextlib.contextmanager
+    def spawning(self, daemon=None):
+        with self.entered(), contextlib.ExitStack() as stack:
+            if self.init is None:
+                assert daemon is None, "the host is off"
+                yield []
+                return
+            theirs = f"/proc/{self.init.pid}/ns"
+            for name, kind in ("pid_for_children", CLONE_NEWPID), ("uts", CLONE_NEWUTS):
+                own = stack.enter_context(open(f"/proc/thread-self/ns/{name}", "rb"))
+                with open(f"{theirs}/{name}", "rb") as other:
+                    checked(LIBC.setns(other.fileno(), kind))
+                stack.callback(LIBC.setns, own.fileno(), kind)
+            # Only a process with one thread can change its mount namespace.
+            yield ["nsenter", f"--mount={theirs}/mnt", "env", "--chdir", os.getcwd()]
+            if daemon:
+                self.daemons.append(daemon)
 
 
 def _failure(error):
@@ -152,17 +208,6 @@ class EchoServer:
         server.sendto(f"{self.name} {client[0]}\n".encode(), client)
 
 
-def eventually(probe, wanted=True):
-    """Waits until `probe()` equals `wanted`, or is true if none is given. Returns the value."""
-    deadline = time.monotonic() + PATIENCE
-    while True:
-        got = probe()
-        if got if wanted is True else got == wanted:
-            return got
-        assert time.monotonic() < deadline, f"got {got!r}, want {wanted!r}"
-        time.sleep(0.02)
-
-
 def server_of(answer):
     """The name in an answer, or the failure."""
     return answer.server if isinstance(answer, Answer) else answer
@@ -170,9 +215,6 @@ def server_of(answer):
 
 def main():
     """Runs the calling module's tests in a network namespace with no route out."""
-    if os.geteuid() != 0 or not os.path.exists("/bin/busybox"):
-        print("SKIPPED: the pod network is NOT tested: it needs root and busybox-static")
-        sys.exit(77)
-    _checked(LIBC.unshare(CLONE_NEWNET))
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    unittest.main()
+    support.require(BUSYBOX, root=True)
+    support.isolate()
+    support.main()

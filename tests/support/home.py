@@ -12,7 +12,8 @@ import tempfile
 import threading
 import unittest
 
-SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", "build/skiff"))
+from support import SKIFF, Daemon
+
 SOON = 60  # A generous bound for what ought to come at once, in seconds.
 
 
@@ -35,18 +36,12 @@ class Home(contextlib.ExitStack):
         return path
 
     def start(self, *words):
-        process = subprocess.Popen([SKIFF, *words], env=self.environment, cwd=self.path, text=True,
-                                   stdout=subprocess.PIPE)
-        self.enter_context(process)
-        self.callback(process.terminate)
-        return process
+        return self.enter_context(Daemon(*words, env=self.environment, cwd=self.path))
 
     def dev(self, *words):
         """The process, with the cluster's `url`."""
         process = self.start("dev", "--runtime", "fake", "--listen", "127.0.0.1:0", *words)
-        ready = process.stdout.readline()
-        assert ready.startswith("ready at "), ready
-        process.url = ready.split()[2]
+        process.await_ready()
         return process
 
     def run(self, *words, given="", **variables):

@@ -6,49 +6,15 @@ import http.client
 import json
 import os
 import pathlib
-import random
-import select
-import shutil
 import signal
-import socket
 import ssl
 import subprocess
-import tempfile
-import time
 
 import yaml
 
-SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", "build/skiff"))
-PATIENCE = 60  # Seconds, for what should happen soon.
+from support import PATIENCE, SKIFF, Daemon, free_port
+
 PODS = "/api/v1/namespaces/default/pods"
-
-
-def eventually(probe, wanted=True, patience=PATIENCE):
-    """Waits until `probe()` equals `wanted`, or is true if none is given. Returns the value."""
-    deadline = time.monotonic() + patience
-    while True:
-        got = probe()
-        if got if wanted is True else got == wanted:
-            return got
-        assert time.monotonic() < deadline, f"got {got!r}, want {wanted!r}"
-        time.sleep(0.05)
-
-
-_PORTS = iter(random.sample(range(12000, 30000), 1000))
-
-
-def free_port():
-    """A port below the ephemeral range, so that no outgoing connection takes it meanwhile."""
-    for port in _PORTS:
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            return port
-    raise AssertionError("no port is free")
-
-
-def temporary_directory(cleanup):
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="skiff-workers-"))
-    cleanup(shutil.rmtree, directory, ignore_errors=True)
-    return directory
 
 
 class Api:
@@ -91,31 +57,26 @@ class Api:
 class Process:
     """A long-running `skiff` command with a data directory and a log."""
 
-    def __init__(self, directory, name, cleanup, enter):
-        self.name, self.enter = name, enter
+    def __init__(self, directory, name, cleanup, host=None):
+        self.name, self.host = name, host
+        self.enter = host.entered if host else contextlib.nullcontext
         self.directory, self.data = directory, directory / name
-        self.process = None
+        self.binary, self.process = SKIFF, None
         cleanup(self.kill)
 
     def launch(self, *words):
-        with self.enter(), open(f"{self.data}.log", "ab") as log:
-            self.process = subprocess.Popen(
-                [SKIFF, *words, "--data-dir", self.data], stdout=subprocess.PIPE, stderr=log,
-                text=True, env=dict(os.environ, HOME=str(self.directory)))
+        self.process = Daemon(*words, "--data-dir", self.data, binary=self.binary, host=self.host,
+                              log=f"{self.data}.log",
+                              env=dict(os.environ, HOME=str(self.directory)))
 
     def await_ready(self):
-        assert select.select([self.process.stdout], [], [], PATIENCE)[0], self.log()
-        line = self.process.stdout.readline()
-        assert line.startswith("ready"), self.log()
-        return line
+        return self.process.await_ready()
 
     def log(self):
         return pathlib.Path(f"{self.data}.log").read_text(errors="replace")
 
     def stop(self, how=signal.SIGTERM):
-        self.process.send_signal(how)
-        code = self.process.wait(PATIENCE)
-        self.process.stdout.close()
+        code = self.process.stop(how)
         assert code == 0 or how == signal.SIGKILL, f"{code}: {self.log()}"
 
     def failure(self, *words):
@@ -132,8 +93,8 @@ class Process:
 
 class Server(Process):
     def __init__(self, directory, name, cleanup, *flags, ip="127.0.0.1", command="server",
-                 enter=contextlib.nullcontext):
-        super().__init__(directory, name, cleanup, enter)
+                 host=None):
+        super().__init__(directory, name, cleanup, host)
         self.address, self.peer = f"{ip}:{free_port()}", f"{ip}:{free_port()}"
         self.kubeconfig = pathlib.Path(f"{self.data}.kubeconfig")
         self.words = [command, "--listen", self.address, "--kubeconfig", self.kubeconfig, *flags]
@@ -154,8 +115,8 @@ class Server(Process):
         return self.failure(*self.words, *flags)
 
     def skiff(self, *words):
-        return subprocess.run([SKIFF, *words, "--data-dir", self.data], check=True, text=True,
-                              stdout=subprocess.PIPE).stdout.strip()
+        return subprocess.run([self.binary, *words, "--data-dir", self.data], check=True,
+                              text=True, stdout=subprocess.PIPE).stdout.strip()
 
     def token(self, *flags):
         return self.skiff("token", "create", *flags)
@@ -166,8 +127,8 @@ class Server(Process):
 
 
 class Worker(Process):
-    def __init__(self, directory, name, cleanup, *flags, enter=contextlib.nullcontext):
-        super().__init__(directory, name, cleanup, enter)
+    def __init__(self, directory, name, cleanup, *flags, host=None):
+        super().__init__(directory, name, cleanup, host)
         self.flags = flags
 
     def start(self, *flags):
