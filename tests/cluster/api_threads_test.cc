@@ -3,6 +3,7 @@
 #include "apiserver/http/transport.h"
 #include "http/bind.h"
 #include "tests/apiserver/http_fixture.h"
+#include "tests/support/skip.h"
 
 namespace skiff::cluster {
 namespace {
@@ -29,7 +30,7 @@ class Keeper final : public apiserver::Authorizer {
 
 TEST_CASE("WhoKeepsOneThreadBusyKeepsNobodyWaitingOnAnother") {
   if (uv_available_parallelism() < 2) {
-    WARN("skipped: this process may use one processor, and serves the API with one thread");
+    support::ReportSkip("this process may use one processor, and serves the API with one thread");
     return;
   }
   const auto keeper = std::make_shared<Keeper>();

@@ -26,14 +26,11 @@
 #include "absl/strings/str_cat.h"
 #include "base/unique_fd.h"
 #include "network/pod_links.h"
+#include "tests/support/skip.h"
 
 namespace skiff::network {
 
-inline bool IsRoot() {
-  if (geteuid() == 0) return true;
-  WARN("SKIPPED: tests of links need root, to make network namespaces");
-  return false;
-}
+inline bool IsRoot() { return support::RootOrSkip(); }
 
 inline void BringUpLoopback() {
   const UniqueFd fd(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));

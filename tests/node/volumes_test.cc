@@ -16,6 +16,7 @@
 #include "node/pod_token.h"
 #include "node/volume_files.h"
 #include "tests/api/from_json.h"
+#include "tests/support/skip.h"
 
 namespace skiff::node {
 namespace {
@@ -227,10 +228,7 @@ TEST_CASE("AHostPathIsCheckedForItsType") {
 }
 
 TEST_CASE("AnEmptyDirIsTheContainersOwnOnceItIsMade") {
-  if (geteuid() != 0) {
-    WARN("skipped: another group and mounting need root");
-    return;
-  }
+  if (!support::RootOrSkip()) return;
   const bool memory = GENERATE(false, true);
   const bool group = GENERATE(false, true);
   Table table(memory ? R"({"name":"v","emptyDir":{"medium":"Memory"}})"
@@ -259,10 +257,7 @@ TEST_CASE("WhoHasALeaseOnAFileDoesNotHoldUpTheNode") {
 }
 
 TEST_CASE("AVolumeInMemoryIsATmpfsOfItsSizeAndGoesWithThePod") {
-  if (geteuid() != 0) {
-    WARN("skipped: mounting needs root");
-    return;
-  }
+  if (!support::RootOrSkip()) return;
   Table table(R"({"name":"v","emptyDir":{"medium":"Memory","sizeLimit":"64Ki"}})");
   REQUIRE(table.Make().ok());
   REQUIRE(table.Make().ok());
@@ -277,10 +272,7 @@ TEST_CASE("AVolumeInMemoryIsATmpfsOfItsSizeAndGoesWithThePod") {
 }
 
 TEST_CASE("ASubPathDoesNotLeaveItsVolumeByWayOfALink") {
-  if (geteuid() != 0) {
-    WARN("skipped: mounting needs root");
-    return;
-  }
+  if (!support::RootOrSkip()) return;
   Table table;
   REQUIRE(table.Make().ok());
   const std::string pod_dir = table.dir + "/pod";
@@ -312,7 +304,7 @@ TEST_CASE("ASubPathDoesNotLeaveItsVolumeByWayOfALink") {
 }
 
 TEST_CASE("ATokenVolumeThatCannotBeMountedNeedsNoToken") {
-  if (geteuid() != 0) return;
+  if (!support::RootOrSkip()) return;
   Table table(R"({"name":"kube-api-access-abcde",
                   "projected":{"sources":[{"serviceAccountToken":{"path":"token"}}]}})");
   corev1::VolumeMount* mount =

@@ -18,6 +18,7 @@
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
 #include "tests/raft/fast_dir.h"
+#include "tests/support/skip.h"
 #include "tests/temp_dir.h"
 
 namespace skiff::raft {
@@ -548,10 +549,7 @@ TEST_CASE("ANewerFormatIsRefusedByName") {
 }
 
 TEST_CASE("AFullDiskRefusesWritesUntilThereIsSpace") {
-  if (geteuid() != 0) {
-    WARN("needs root to mount");
-    return;
-  }
+  if (!support::RootOrSkip()) return;
   TempDir dir;
   // The mount is in a namespace that ends with the child.
   const pid_t child = fork();

@@ -10,8 +10,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/read_file.h"
 #include "runtime/image/digest.h"
 #include "tests/runtime/tar.h"
+#include "tests/support/skip.h"
 
 namespace skiff::runtime {
 namespace {
@@ -69,7 +71,7 @@ class Scratch {
 };
 
 std::string Slurp(const std::string& path) {
-  const auto text = ReadWholeFile(path);
+  const auto text = ReadFileContents(path);
   return text.ok() ? *text : absl::StrCat("error: ", text.status().message());
 }
 
@@ -134,10 +136,7 @@ TEST_CASE("AnOciLayoutDirectoryIsLoadedAndItsDigestsAreChecked") {
 }
 
 TEST_CASE("WhiteoutsBecomeOverlayfsWhiteouts") {
-  if (geteuid() != 0) {
-    WARN("SKIPPED: making whiteouts needs root");
-    return;
-  }
+  if (!support::RootOrSkip()) return;
   const Scratch scratch;
   const auto store = scratch.Open();
   REQUIRE(store->Load(scratch.Write("w.tar", DockerArchive({MakeTar({{"d/.wh.gone", ""}})}))).ok());

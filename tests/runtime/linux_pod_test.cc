@@ -5,6 +5,7 @@
 
 #include "runtime/host_check.h"
 #include "tests/runtime/pod_fixture.h"
+#include "tests/support/skip.h"
 
 namespace skiff::runtime {
 namespace {
@@ -233,13 +234,14 @@ TEST_CASE("DescriptorsOfTheManagerStayItsOwn") {
 
 TEST_CASE("HostCheckNamesEachNeed") {
   const std::vector<CheckResult> results = CheckHost();
+  const bool root = support::RootOrSkip();  // Only root passes every check.
   CHECK(results.size() >= 16);  // The checks of nftables and VXLAN are the network module's.
   for (const CheckResult& result : results) {
     INFO(result.name << ": " << result.detail);
     CHECK(!result.name.empty());
     CHECK(!result.detail.empty());
     CHECK(result.ok == result.remedy.empty());
-    if (geteuid() == 0) CHECK(result.ok);
+    if (root) CHECK(result.ok);
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "runtime/linux/sandbox_watch.h"
 #include "tests/runtime/pod_fixture.h"
+#include "tests/support/skip.h"
 
 namespace skiff::runtime {
 namespace {
@@ -152,7 +153,7 @@ TEST_CASE("AMountOfTheHostOnADeviceNodeStaysVisible") {
 TEST_CASE("ProcessContainersShareThePidsGroupUnlessTheyHaveALimit") {
   if (!IsRoot()) return;
   if (!std::filesystem::exists("/sys/fs/cgroup/pids/tasks")) {
-    WARN("SKIPPED: the host has no v1 pids hierarchy");
+    support::ReportSkip("the host has no v1 pids hierarchy");
     return;
   }
   Machine machine(/*process=*/true);

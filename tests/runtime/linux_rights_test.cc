@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "runtime/linux/user.h"
 #include "tests/runtime/pod_fixture.h"
+#include "tests/support/skip.h"
 
 namespace skiff::runtime {
 namespace {
@@ -168,7 +169,7 @@ TEST_CASE("OomKillTakesAllOfTheContainer") {
   const auto cgroups = Cgroups::Detect();
   REQUIRE(cgroups.ok());
   if (!cgroups->pure_v2()) {
-    WARN("SKIPPED: only a v2 memory controller kills a group as a whole");
+    support::ReportSkip("only a v2 memory controller kills a group as a whole");
     return;
   }
   ContainerSpec spec = Machine::Shell("sleep 1000 & tail /dev/zero; echo survived; sleep 1000");
@@ -220,7 +221,7 @@ TEST_CASE("RootWithProcessesOfItsOwnLosesLimitsNotPods") {
   const auto cgroups = Cgroups::Detect();
   REQUIRE(cgroups.ok());
   if (!cgroups->pure_v2() || !cgroups->RootIsInhabited()) {
-    WARN("SKIPPED: the root of this machine's cgroups may hand controllers down");
+    support::ReportSkip("the root of this machine's cgroups may hand controllers down");
     return;
   }
   Cgroups prepared = *cgroups;

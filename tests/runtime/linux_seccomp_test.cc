@@ -8,6 +8,7 @@
 #include "runtime/linux/seccomp.h"
 #include "runtime/linux/seccomp_table.h"
 #include "tests/runtime/pod_fixture.h"
+#include "tests/support/skip.h"
 
 namespace skiff::runtime {
 namespace {
@@ -32,9 +33,9 @@ for line in sys.argv[1].split(';'):
 bool HasPython() {
 #if defined(__x86_64__)
   if (access("/usr/bin/python3", X_OK) == 0) return true;
-  WARN("SKIPPED: needs /usr/bin/python3");
+  support::ReportSkip("needs /usr/bin/python3");
 #else
-  WARN("SKIPPED: the numbers of the calls are those of x86-64");
+  support::ReportSkip("the numbers of the calls are those of x86-64");
 #endif
   return false;
 }

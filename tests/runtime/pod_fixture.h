@@ -28,6 +28,7 @@
 #include "runtime/image/image_store.h"
 #include "runtime/linux/sandbox_runtime.h"
 #include "tests/runtime/tar.h"
+#include "tests/support/skip.h"
 
 namespace skiff::runtime {
 
@@ -75,7 +76,7 @@ inline std::string MakeArchive(const std::string& reference, const std::vector<T
 
 inline bool IsRoot() {
   if (geteuid() == 0 && access("/bin/busybox", X_OK) == 0) return true;
-  WARN("SKIPPED: tests of real pods need root and /bin/busybox (apt install busybox-static)");
+  support::ReportSkip("tests of real pods need root and /bin/busybox (apt install busybox-static)");
   return false;
 }
 

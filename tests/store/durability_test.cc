@@ -2,16 +2,14 @@
 
 #include "absl/strings/match.h"
 #include "tests/store/fixture.h"
+#include "tests/support/skip.h"
 
 namespace skiff::store {
 namespace {
 
 // Runs a hidden case in a child as root; elsewhere there is nothing to mount with.
 void RunAsRoot(const std::string& name) {
-  if (geteuid() != 0) {
-    WARN("needs root to mount");
-    return;
-  }
+  if (!support::RootOrSkip()) return;
   TempDir dir;
   Child child(name, dir.path());
   CHECK(child.Wait() == 0);
