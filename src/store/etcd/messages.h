@@ -1,15 +1,17 @@
-// The messages of etcd's v3 API (rpc.proto, kv.proto) that the store uses. They are encoded here
-// rather than generated, so that a host program can link etcd's own definitions.
+// Builds the requests of etcd's v3 API that the store sends, and parses the responses. wire.proto
+// defines the messages.
 //
-// Threads: any. Parsed messages refer to the bytes that they were parsed from.
+// Threads: any. The strings of a Response are valid while it or a copy of it exists.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "store/etcd/wire.pb.h"
 
 namespace skiff::store::etcd {
 
@@ -30,27 +32,30 @@ std::string PageRequest(absl::string_view from, absl::string_view end, uint64_t 
 std::string WatchRequest(absl::string_view prefix, uint64_t start_revision);
 std::string CompactRequest(uint64_t revision);
 
-// Compare messages.
-std::string IfAbsent(absl::string_view key);
-std::string IfPresent(absl::string_view key);
-std::string IfModifiedAt(absl::string_view key, uint64_t revision);
-std::string IfPresentWithout(absl::string_view key, absl::string_view value);
+wire::Compare IfAbsent(absl::string_view key);
+wire::Compare IfPresent(absl::string_view key);
+wire::Compare IfModifiedAt(absl::string_view key, uint64_t revision);
+wire::Compare IfPresentWithout(absl::string_view key, absl::string_view value);
 
-// RequestOp messages.
-std::string GetOp(absl::string_view key);
-std::string PutOp(absl::string_view key, absl::string_view value);
-std::string DeleteOp(absl::string_view key);
-std::string DeletePrefixOp(absl::string_view prefix);
+wire::RequestOp GetOp(absl::string_view key);
+wire::RequestOp PutOp(absl::string_view key, std::string value);
+wire::RequestOp DeleteOp(absl::string_view key);
+wire::RequestOp DeletePrefixOp(absl::string_view prefix);
 // Groups operations in nested transactions until few are left. etcd limits the operations of each
 // level, and applies all levels atomically.
-std::vector<std::string> NestOps(std::vector<std::string> ops);
+std::vector<wire::RequestOp> NestOps(std::vector<wire::RequestOp> ops);
 
 // If every compare holds, etcd applies the Then operations, and otherwise the Else operations.
-struct TxnRequest {
-  TxnRequest& If(absl::string_view compare);
-  TxnRequest& Then(absl::string_view op);
-  TxnRequest& Else(absl::string_view op);
-  std::string bytes;
+class TxnRequest {
+ public:
+  TxnRequest& If(wire::Compare compare);
+  TxnRequest& Then(wire::RequestOp op);
+  TxnRequest& Else(wire::RequestOp op);
+  // Protobuf merges concatenated messages, so two serialized requests together are one request.
+  std::string Serialize() const { return message_.SerializeAsString(); }
+
+ private:
+  wire::TxnRequest message_;
 };
 
 struct KeyValue {
@@ -69,6 +74,7 @@ struct Response {
   bool canceled = false;
   bool compacted = false;
   absl::string_view cancel_reason;
+  std::shared_ptr<const google::protobuf::MessageLite> storage;  // Owns the strings.
 };
 
 // kDataLoss: the message is malformed.

@@ -34,9 +34,8 @@ class BlockingClient {
   BlockingClient(const BlockingClient&) = delete;
   BlockingClient& operator=(const BlockingClient&) = delete;
 
-  // A response is valid until the next call.
   absl::StatusOr<Response> Txn(const TxnRequest& request) {
-    SKIFF_RETURN_IF_ERROR(Call(kTxnMethod, request.bytes));
+    SKIFF_RETURN_IF_ERROR(Call(kTxnMethod, request.Serialize()));
     return ParseTxnResponse(*reply_);
   }
   absl::StatusOr<Response> Range(const std::string& request) {
@@ -204,14 +203,14 @@ absl::StatusOr<SnapshotSummary> RestoreCluster(const std::string& snapshot_path,
         return convert(key, row).status();
       }));
   BlockingClient client(where);
-  std::vector<std::string> ops = {
+  std::vector<wire::RequestOp> ops = {
       DeletePrefixOp(where.ObjectPrefix()),
       PutOp(where.RecordKey(), EncodeRecord({summary.revision + kRestoreStep, settings}, keys))};
   size_t bytes = 0;
   const auto flush = [&]() -> absl::Status {
     TxnRequest request;
     request.If(IfAbsent(where.HeadKey()));
-    for (const std::string& op : std::exchange(ops, {})) request.Then(op);
+    for (wire::RequestOp& op : std::exchange(ops, {})) request.Then(std::move(op));
     bytes = 0;
     SKIFF_ASSIGN_OR_RETURN(const Response response, client.Txn(request));
     return response.succeeded ? absl::OkStatus() : ClusterExists(where);

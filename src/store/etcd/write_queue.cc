@@ -1,6 +1,7 @@
 #include "store/etcd/write_queue.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
@@ -52,7 +53,7 @@ WriteQueue::WriteQueue(UvExecutor* loop, const Location& where, uint64_t revisio
       head_prefix_(absl::StrCat(absl::Hex(Rng::FromSystem().Next()), ":")),
       on_reply_(std::move(on_reply)) {}
 
-std::string WriteQueue::CompareOf(const Precondition& precondition) const {
+wire::Compare WriteQueue::CompareOf(const Precondition& precondition) const {
   const std::string key = object_prefix_ + precondition.key;
   if (precondition.kind == Precondition::Kind::kAbsent) return IfAbsent(key);
   if (precondition.kind == Precondition::Kind::kExists) return IfPresent(key);
@@ -67,18 +68,20 @@ absl::StatusOr<PendingWrite> WriteQueue::Prepare(Txn txn) const {
     SKIFF_RETURN_IF_ERROR(CheckKeyOf(op));
     last[op.key] = &op;
   }
-  std::vector<std::string> ops;
+  std::vector<wire::RequestOp> ops;
   for (const Op& op : txn.ops) {
     if (last.at(op.key) != &op) continue;
     const std::string key = object_prefix_ + op.key;
     ops.push_back(op.object == nullptr ? DeleteOp(key)
                                        : PutOp(key, EncodeValue(op.key, *op.object, keys_)));
   }
-  std::vector<std::string> compares;
-  compares.reserve(txn.preconditions.size());
-  for (const Precondition& each : txn.preconditions) compares.push_back(CompareOf(each));
-  std::sort(compares.begin(), compares.end());
-  compares.erase(std::unique(compares.begin(), compares.end()), compares.end());
+  std::vector<wire::Compare> compares;
+  absl::flat_hash_set<std::tuple<Precondition::Kind, absl::string_view, uint64_t>> seen;
+  for (const Precondition& each : txn.preconditions) {
+    if (seen.emplace(each.kind, each.key, each.revision).second) {
+      compares.push_back(CompareOf(each));
+    }
+  }
 
   PendingWrite out;
   out.repeats_keys = ops.size() != txn.ops.size();
@@ -88,9 +91,9 @@ absl::StatusOr<PendingWrite> WriteQueue::Prepare(Txn txn) const {
     ops = NestOps(std::move(ops));
   }
   TxnRequest request;
-  for (const std::string& compare : compares) request.If(compare);
-  for (const std::string& op : ops) request.Then(op);
-  out.request = std::move(request.bytes);
+  for (wire::Compare& compare : compares) request.If(std::move(compare));
+  for (wire::RequestOp& op : ops) request.Then(std::move(op));
+  out.request = request.Serialize();
   out.txn = std::move(txn);
   return out;
 }
@@ -163,9 +166,9 @@ std::optional<TxnResult> WriteQueue::Check(uint64_t number, PendingWrite* write,
   if (!failed && !ChangesNothing(write->txn, machine)) {
     write->state = locked ? WriteState::kSent : WriteState::kQueued;
     if (!locked) return std::nullopt;
-    TxnRequest request{write->request};
+    TxnRequest request;
     request.If(IfModifiedAt(head_key_, write->head)).Then(PutOp(head_key_, HeadValue(number)));
-    Send(number, std::move(request), mirror);
+    Send(number, write->request, std::move(request), mirror);
     return std::nullopt;
   }
   if (locked) Unlock(*write, mirror);
@@ -180,7 +183,8 @@ std::optional<TxnResult> WriteQueue::Check(uint64_t number, PendingWrite* write,
 void WriteQueue::Unlock(const PendingWrite& write, Mirror* mirror) const {
   TxnRequest request;
   request.If(IfModifiedAt(head_key_, write.head)).Then(PutOp(head_key_, ""));
-  mirror->connection()->Call(kTxnMethod, request.bytes, [](const absl::StatusOr<std::string>&) {});
+  mirror->connection()->Call(kTxnMethod, request.Serialize(),
+                             [](const absl::StatusOr<std::string>&) {});
 }
 
 void WriteQueue::Start(uint64_t number, PendingWrite* write, Mirror* mirror,
@@ -190,19 +194,19 @@ void WriteQueue::Start(uint64_t number, PendingWrite* write, Mirror* mirror,
   if (ChangesNothing(write->txn, machine)) {
     // This condition is false, so the call only reads the head and takes no revision.
     request.If(IfModifiedAt(head_key_, 1));
-    return Send(number, std::move(request), mirror);
+    return Send(number, "", std::move(request), mirror);
   }
-  if (!write->large) request.bytes = write->request;
   const bool lock_expired = mirror->head() == kLockValue;
   request.If(lock_expired ? IfModifiedAt(head_key_, mirror->head_revision())
                           : IfPresentWithout(head_key_, kLockValue));
   request.Then(PutOp(head_key_, write->large ? kLockValue : HeadValue(number)));
-  Send(number, std::move(request), mirror);
+  Send(number, write->large ? absl::string_view() : write->request, std::move(request), mirror);
 }
 
-void WriteQueue::Send(uint64_t number, TxnRequest request, Mirror* mirror) {
+void WriteQueue::Send(uint64_t number, absl::string_view prepared, TxnRequest request,
+                      Mirror* mirror) {
   request.Else(GetOp(head_key_));
-  mirror->connection()->Call(kTxnMethod, request.bytes,
+  mirror->connection()->Call(kTxnMethod, absl::StrCat(prepared, request.Serialize()),
                              [this, number, mirror](const absl::StatusOr<std::string>& reply) {
                                OnReply(number, reply, mirror);
                              });

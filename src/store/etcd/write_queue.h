@@ -35,7 +35,7 @@ struct PendingWrite {
   };
   Txn txn;
   CommitDone done;
-  std::string request;  // Of a TxnRequest, without what concerns the head key.
+  std::string request;  // A serialized TxnRequest, without what concerns the head key.
   bool large = false;
   bool repeats_keys = false;  // etcd gets only the last operation on each key.
   State state = State::kQueued;
@@ -69,11 +69,12 @@ class WriteQueue {
 
  private:
   using Writes = std::map<uint64_t, PendingWrite>;
-  std::string CompareOf(const Precondition& precondition) const;
+  wire::Compare CompareOf(const Precondition& precondition) const;
   std::optional<TxnResult> Check(uint64_t number, PendingWrite* write, Mirror* mirror,
                                  const StateMachine& machine);
   void Start(uint64_t number, PendingWrite* write, Mirror* mirror, const StateMachine& machine);
-  void Send(uint64_t number, TxnRequest request, Mirror* mirror);
+  // Sends the serialized request `prepared` and `request` as one transaction.
+  void Send(uint64_t number, absl::string_view prepared, TxnRequest request, Mirror* mirror);
   void Unlock(const PendingWrite& write, Mirror* mirror) const;
   void OnReply(uint64_t number, const absl::StatusOr<std::string>& reply, Mirror* mirror);
   bool MustWaitForLock(const Mirror& mirror);
