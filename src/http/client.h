@@ -128,6 +128,10 @@ class Client {
   std::vector<void*> idle_ ABSL_GUARDED_BY(mutex_);  // CURLM handles, each with its connections.
 };
 
+// Returns whether a request failed because the server closed the connection without a response, or
+// reset it. Such an error is kUnavailable, and Annotate preserves the property.
+bool PeerClosed(const absl::Status& status);
+
 // Whether `host`, without a port, is "localhost" or a loopback address.
 bool IsLoopbackHost(absl::string_view host);
 

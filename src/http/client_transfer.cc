@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -18,6 +19,13 @@ namespace {
 constexpr size_t kMaxResponseHeaders = 1000;
 constexpr long kReceiveBufferBytes = 256 << 10;
 constexpr long kKeepAliveSeconds = 10;
+constexpr char kPeerClosedPayload[] = "skiff.dev/http-peer-closed";
+
+absl::Status PeerClosedError(absl::string_view message) {
+  absl::Status status = absl::UnavailableError(message);
+  status.SetPayload(kPeerClosedPayload, absl::Cord());
+  return status;
+}
 
 void InitializeCurl() {
   static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
@@ -57,6 +65,10 @@ const char* HostCaBundle() {
 }
 
 }  // namespace
+
+bool PeerClosed(const absl::Status& status) {
+  return status.GetPayload(kPeerClosedPayload).has_value();
+}
 
 CURLM* NewMulti() {
   InitializeCurl();
@@ -285,14 +297,14 @@ absl::Status ClientTransfer::ErrorOf(CURLcode code) const {
     case CURLE_SSL_CACERT_BADFILE:
       return absl::UnauthenticatedError(text);
     case CURLE_GOT_NOTHING:
-      return absl::UnavailableError("EOF");
+      return PeerClosedError("EOF");
     case CURLE_UNSUPPORTED_PROTOCOL:  // The scheme was checked, so the response is not HTTP/1.x.
     case CURLE_WEIRD_SERVER_REPLY:
       return absl::UnavailableError("malformed HTTP response");
     case CURLE_COULDNT_CONNECT:
       return absl::UnavailableError(number == ECONNREFUSED ? "connection refused" : text);
     default:
-      return absl::UnavailableError(text);
+      return number == ECONNRESET ? PeerClosedError(text) : absl::UnavailableError(text);
   }
 }
 

@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/notification.h"
+#include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
 #include "http/async_client.h"
@@ -19,11 +20,13 @@ namespace skiff::http {
 namespace {
 
 // Accepts one connection and sends one response per request on it. It then waits for the client to
-// close the connection.
+// close the connection, unless `ending` says otherwise.
 class ScriptedServer {
  public:
-  explicit ScriptedServer(std::vector<std::string> responses)
-      : listener_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  enum class Ending : uint8_t { kWait, kClose, kReset };
+
+  explicit ScriptedServer(std::vector<std::string> responses, Ending ending = Ending::kWait)
+      : ending_(ending), listener_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -54,10 +57,13 @@ class ScriptedServer {
       }
       send(client.get(), response.data(), response.size(), MSG_NOSIGNAL);
     }
-    while (recv(client.get(), &byte, 1, 0) == 1) {
+    const linger reset{.l_onoff = ending_ == Ending::kReset ? 1 : 0, .l_linger = 0};
+    setsockopt(client.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    while (ending_ == Ending::kWait && recv(client.get(), &byte, 1, 0) == 1) {
     }
   }
 
+  const Ending ending_;
   UniqueFd listener_;
   std::string url_;
   std::vector<std::string> requests_;
@@ -96,6 +102,23 @@ TEST_CASE("RequestsShareAConnectionAndErrorBodiesAreCollected") {
   }
   CHECK(absl::StartsWith(server.Join()[0], "GET /a/../b?c=%2F HTTP/1.1\r\n"));
   CHECK(absl::StartsWith(server.Join()[1], "DELETE / HTTP/1.1\r\n"));
+}
+
+TEST_CASE("PeerClosedTellsAClosedConnectionFromOtherErrors") {
+  const auto error_of = [](const std::string& response, ScriptedServer::Ending ending) {
+    ScriptedServer server({response}, ending);
+    return Client().Do({.url = server.url()}).status();
+  };
+  for (const auto ending : {ScriptedServer::Ending::kClose, ScriptedServer::Ending::kReset}) {
+    const absl::Status closed = error_of("", ending);
+    CHECK(absl::IsUnavailable(closed));
+    CHECK(PeerClosed(closed));
+    CHECK(PeerClosed(Annotate(closed, "context")));
+  }
+  const absl::Status malformed = error_of("SSH-2.0-x\r\n", ScriptedServer::Ending::kWait);
+  CHECK(absl::IsUnavailable(malformed));
+  CHECK(!PeerClosed(malformed));
+  CHECK(!PeerClosed(absl::UnavailableError("EOF")));
 }
 
 TEST_CASE("AStalledResponseTimesOut") {

@@ -4,7 +4,6 @@
 
 #include <optional>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
@@ -198,10 +197,9 @@ absl::StatusOr<Image> ImagePuller::PullFromAny(const ImageReference& image,
   for (RegistryEndpoint& endpoint : EndpointsFor(config_, image)) {
     absl::StatusOr<Image> result = PullFrom(endpoint, image, request, cancellation);
     // A TLS server answers plain HTTP with status 400, or hangs up.
-    const absl::string_view why = result.status().message();
-    if (endpoint.may_need_tls && (absl::IsUnimplemented(result.status()) || why == "EOF" ||
-                                  absl::StrContains(why, "reset by peer"))) {
-      errors.push_back(absl::StrCat(endpoint.url, ": ", why));
+    if (endpoint.may_need_tls &&
+        (absl::IsUnimplemented(result.status()) || http::PeerClosed(result.status()))) {
+      errors.push_back(absl::StrCat(endpoint.url, ": ", result.status().message()));
       endpoint.url.insert(4, "s");
       result = PullFrom(endpoint, image, request, cancellation);
     }
