@@ -7,7 +7,6 @@
 #include <set>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/codec.h"
@@ -87,19 +86,19 @@ absl::StatusOr<std::string> Obstacle(DeployedProject* deployed, const Service& s
   }
   SKIFF_ASSIGN_OR_RETURN(std::vector<JsonValue> pods, deployed->List("Pod", service.name));
   std::erase_if(pods, [&workload](const JsonValue& pod) {
-    return MarkOf(pod) != MarkOf(TemplateOf(workload)) || StateOf(pod) == "stopping";
+    return MarkOf(pod) != MarkOf(TemplateOf(workload)) ||
+           StateOf(pod).phase == ContainerState::Phase::kStopping;
   });
   for (const JsonValue& pod : pods) {
-    const std::string state = StateOf(pod);
-    const std::string text = absl::StrCat(subject, " is ", state);
-    if (absl::StrContains(state, "ImagePullBackOff") || absl::StrContains(state, "ErrImageNever") ||
-        absl::StrContains(state, "SysctlForbidden")) {
+    const ContainerState state = StateOf(pod);
+    const std::string text = absl::StrCat(subject, " is ", DisplayText(state));
+    if (state.reason == "ImagePullBackOff" || state.reason == "ErrImageNeverPull" ||
+        state.reason == "SysctlForbidden") {
       return absl::AbortedError(text);
     }
     const bool started =
-        !absl::StartsWith(state, "waiting") || absl::StrContains(state, "CrashLoop");
-    const bool healthy = state == "running" || state == "running (healthy)";
-    if (must_complete || !(condition == "service_healthy" ? healthy : started)) return text;
+        state.phase != ContainerState::Phase::kWaiting || state.reason == "CrashLoopBackOff";
+    if (must_complete || !(condition == "service_healthy" ? state.healthy : started)) return text;
   }
   return pods.empty() ? subject + " has no pod" : "";
 }
@@ -287,7 +286,8 @@ absl::Status Ps(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> services, deployed.List("Service"));
   std::vector<std::array<std::string, 4>> rows = {{"NAME", "SERVICE", "STATUS", "PORTS"}};
   for (const JsonValue& pod : pods) {
-    rows.push_back({NameOf(pod), ServiceOf(pod), StateOf(pod), PortsOf(pod, services)});
+    rows.push_back(
+        {NameOf(pod), ServiceOf(pod), DisplayText(StateOf(pod)), PortsOf(pod, services)});
   }
   std::array<size_t, 3> widths = {};
   for (const auto& row : rows) {

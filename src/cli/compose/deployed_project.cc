@@ -23,10 +23,8 @@ const std::string& LabelOf(const JsonValue& object, absl::string_view key) {
   return MemberOf(MemberOf(object, "metadata"), "labels").TextOf(key);
 }
 
-std::string Waiting(const JsonValue& cause) {
-  const std::string& message = cause.TextOf("message");
-  return absl::StrCat("waiting (", cause.TextOf("reason"), message.empty() ? "" : ": ", message,
-                      ")");
+ContainerState Waiting(const JsonValue& cause) {
+  return {.reason = cause.TextOf("reason"), .message = cause.TextOf("message")};
 }
 
 }  // namespace
@@ -52,9 +50,10 @@ const std::string& NameOf(const JsonValue& object) {
 
 const std::string& ServiceOf(const JsonValue& object) { return LabelOf(object, kServiceLabel); }
 
-std::string StateOf(const JsonValue& pod) {
+ContainerState StateOf(const JsonValue& pod) {
+  using Phase = ContainerState::Phase;
   const JsonValue& status = MemberOf(pod, "status");
-  if (!MemberOf(pod, "metadata").TextOf("deletionTimestamp").empty()) return "stopping";
+  if (!MemberOf(pod, "metadata").TextOf("deletionTimestamp").empty()) return {Phase::kStopping};
   for (const JsonValue& init : MemberOf(status, "initContainerStatuses").items()) {
     const JsonValue& waiting = MemberOf(MemberOf(init, "state"), "waiting");
     if (!waiting.is_null()) return Waiting(waiting);
@@ -62,18 +61,33 @@ std::string StateOf(const JsonValue& pod) {
   for (const JsonValue& container : MemberOf(status, "containerStatuses").items()) {
     const JsonValue& state = MemberOf(container, "state");
     if (const JsonValue* ended = state.Find("terminated")) {
-      return absl::StrCat("exited (", ended->TextOf("exitCode"), ")");
+      return {.phase = Phase::kExited, .exit_code = ended->TextOf("exitCode")};
     }
     if (const JsonValue* waiting = state.Find("waiting")) return Waiting(*waiting);
     const JsonValue& spec = MemberOf(MemberOf(pod, "spec"), "containers").items().at(0);
-    if (spec.Find("readinessProbe") == nullptr) return "running";
-    return MemberOf(container, "ready").boolean() ? "running (healthy)" : "running (not healthy)";
+    const bool checked = spec.Find("readinessProbe") != nullptr;
+    return {.phase = Phase::kRunning,
+            .has_health_check = checked,
+            .healthy = !checked || MemberOf(container, "ready").boolean()};
   }
   if (!status.TextOf("reason").empty()) return Waiting(status);
   for (const JsonValue& condition : MemberOf(status, "conditions").items()) {
     if (condition.TextOf("status") == "False") return Waiting(condition);
   }
-  return "waiting";
+  return {};
+}
+
+std::string DisplayText(const ContainerState& state) {
+  using Phase = ContainerState::Phase;
+  if (state.phase == Phase::kStopping) return "stopping";
+  if (state.phase == Phase::kExited) return absl::StrCat("exited (", state.exit_code, ")");
+  if (state.phase == Phase::kRunning) {
+    if (!state.has_health_check) return "running";
+    return state.healthy ? "running (healthy)" : "running (not healthy)";
+  }
+  if (state.reason.empty() && state.message.empty()) return "waiting";
+  return absl::StrCat("waiting (", state.reason, state.message.empty() ? "" : ": ", state.message,
+                      ")");
 }
 
 absl::StatusOr<DeployedProject> DeployedProject::Open(const Common& common,

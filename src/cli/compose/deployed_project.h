@@ -3,6 +3,7 @@
 // Threads: one at a time; the calls block.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -57,7 +58,19 @@ class DeployedProject {
 
 const std::string& NameOf(const api::JsonValue& object);
 const std::string& ServiceOf(const api::JsonValue& object);
+
+// The state of the container of a service's pod.
+struct ContainerState {
+  enum class Phase : uint8_t { kWaiting, kRunning, kExited, kStopping };
+  Phase phase = Phase::kWaiting;
+  std::string reason;  // Why it is waiting, if that is known.
+  std::string message;
+  std::string exit_code;
+  bool has_health_check = false;
+  bool healthy = false;  // It is running, and passes its health check if it has one.
+};
+ContainerState StateOf(const api::JsonValue& pod);
 // "running", "running (healthy)", "exited (1)", "waiting (ErrImagePull: ...)" and so on.
-std::string StateOf(const api::JsonValue& pod);
+std::string DisplayText(const ContainerState& state);
 
 }  // namespace skiff::cli::compose
