@@ -238,14 +238,8 @@ void ControllerManager::AddGarbageCollector() {
     observed.now = executor_->clock().Now();
     if (object->meta().has_deletion_timestamp()) {
       observed.dependents = OwnedBy(object->meta().uid());
-      observed.owns_any = [this](const api::Object& dependent) {
-        return !OwnedBy(dependent.meta().uid()).empty();
-      };
-      observed.owns_waiting = [this](const api::Object& dependent) {
-        const std::vector<api::ObjectPtr> owned = OwnedBy(dependent.meta().uid());
-        return std::any_of(owned.begin(), owned.end(), [](const api::ObjectPtr& one) {
-          return HasFinalizer(one->meta(), "foregroundDeletion");
-        });
+      observed.dependents_of = [this](const api::Object& owner) {
+        return OwnedBy(owner.meta().uid());
       };
     }
     return ReconcileGarbage(observed);

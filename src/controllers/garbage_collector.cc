@@ -76,10 +76,16 @@ Plan Foreground(const GarbageObserved& observed) {
   for (const api::ObjectPtr& dependent : observed.dependents) {
     if (!home.empty() && dependent->meta().namespace_() != home) continue;  // It only says so.
     const bool is_leaving = dependent->meta().has_deletion_timestamp();
-    const bool is_leaf =
-        !is_leaving && observed.owns_any != nullptr && !observed.owns_any(*dependent);
-    const bool in_circle = !is_leaving && !is_leaf && observed.owns_waiting != nullptr &&
-                           observed.owns_waiting(*dependent);
+    bool is_leaf = false;
+    bool in_circle = false;
+    if (!is_leaving && observed.dependents_of != nullptr) {
+      const std::vector<api::ObjectPtr> owned = observed.dependents_of(*dependent);
+      is_leaf = owned.empty();
+      // An object that waits for its own dependents may be waiting for this one.
+      in_circle = std::any_of(owned.begin(), owned.end(), [](const api::ObjectPtr& one) {
+        return HasFinalizer(one->meta(), "foregroundDeletion");
+      });
+    }
     blocked = blocked || (Blocks(*dependent, uid) && !in_circle);
     if (is_leaving) continue;
     if (plan.writes.size() >= size_t{kBurst}) return plan;

@@ -24,15 +24,12 @@ struct GarbageObserved {
   // That kind, if objects of it are seen; else null. Null itself: those are that every cluster has.
   std::function<const api::ResourceInfo*(const std::string& api_version, const std::string& kind)>
       find_kind = nullptr;
-  // Whether it owns something that waits for its dependents to go, and may so wait for itself.
-  // Null: nothing does.
-  std::function<bool(const api::Object& object)> owns_waiting = nullptr;
   // The namespace of the object with that uid; empty if it has none, or there is no such object.
   // Null: nobody names an owner of another namespace.
   std::function<std::string(const std::string& uid)> home_of = nullptr;
-  // Whether the object has dependents. Only a dependent that has some is deleted in the foreground,
-  // as in Kubernetes. Null: every object may have some.
-  std::function<bool(const api::Object& object)> owns_any = nullptr;
+  // Returns the dependents of a dependent. Only a dependent that has some is deleted in the
+  // foreground, as in Kubernetes. Null: every object may have some, and they form no cycle.
+  std::function<std::vector<api::ObjectPtr>(const api::Object& owner)> dependents_of = nullptr;
 };
 
 // Deletes an object whose owners are all gone (for one with an owner that was never seen, not
