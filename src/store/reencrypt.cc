@@ -13,9 +13,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/read_file.h"
+#include "base/replace_file.h"
 #include "base/status.h"
 #include "base/sync_directory.h"
-#include "base/unique_fd.h"
 #include "raft/crc32c.h"
 #include "store/txn_codec.h"
 
@@ -33,16 +33,7 @@ std::vector<std::string> ReadKeyList(const std::string& dir) {
 }
 
 absl::Status WriteKeyList(const std::string& dir, const SecretKeys& keys) {
-  const std::string path = KeyListPath(dir);
-  const std::string fresh = path + ".new";
-  const std::string text = absl::StrJoin(keys.Ids(), "\n") + "\n";
-  const UniqueFd fd(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!fd.valid() ||
-      write(fd.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size()) ||
-      fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0) {
-    return ErrnoStatus(errno, path);
-  }
-  return SyncDirectory(dir);
+  return ReplacePrivateFile(KeyListPath(dir), absl::StrJoin(keys.Ids(), "\n") + "\n");
 }
 
 absl::Status ReencryptEntry(const SecretKeys& keys, raft::Entry* entry) {

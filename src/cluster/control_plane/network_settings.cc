@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/ipv4.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "cluster/membership/member_identity.h"
 #include "cluster/membership/members.h"
@@ -31,7 +32,7 @@ absl::Status StoreNetwork(const api::ClusterNetwork& network, const std::string&
 
 absl::StatusOr<api::ClusterNetwork> LoadNetwork(const std::string& home) {
   const std::string path = NetworkFile(home);
-  const absl::StatusOr<std::string> text = ReadWholeFile(path);
+  const absl::StatusOr<std::string> text = ReadFileContents(path);
   if (absl::IsNotFound(text.status())) return api::ClusterNetwork();
   SKIFF_RETURN_IF_ERROR(text.status());
   absl::StatusOr<api::ClusterNetwork> network = api::ClusterNetwork::Decode(*text);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "api/json_value.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "cluster/serving/secret_file.h"
 #include "raft/crc32c.h"
@@ -186,7 +187,7 @@ absl::StatusOr<MemberIdentity> DecodeToken(absl::string_view token) {
 
 absl::StatusOr<MemberIdentity> LoadIdentity(const std::string& dir) {
   const std::string path = absl::StrCat(dir, "/", kFile);
-  const auto text = ReadWholeFile(path);
+  const auto text = ReadFileContents(path);
   if (absl::IsNotFound(text.status())) {
     return absl::NotFoundError(absl::StrCat(path, ": there is none"));
   }

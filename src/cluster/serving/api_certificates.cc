@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "apiserver/auth/authenticator.h"
 #include "apiserver/auth/user.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "cluster/serving/secret_file.h"
 
@@ -65,7 +66,7 @@ absl::StatusOr<TlsIdentity> ApiAuthority(const std::string& home) {
   const std::string certificate = home + "/pki/ca.crt";
   const std::string key = home + "/pki/ca.key";
   TlsIdentity out;
-  const auto known = ReadWholeFile(certificate);
+  const auto known = ReadFileContents(certificate);
   // The key is written first: a certificate without one is no first start cut short.
   if (absl::IsNotFound(known.status())) {
     SKIFF_ASSIGN_OR_RETURN(out, MakeAuthority(kAuthorityName));
@@ -74,7 +75,7 @@ absl::StatusOr<TlsIdentity> ApiAuthority(const std::string& home) {
     return out;
   }
   SKIFF_ASSIGN_OR_RETURN(out.certificate_pem, known);
-  const auto its_key = ReadWholeFile(key);
+  const auto its_key = ReadFileContents(key);
   if (its_key.ok()) {
     out.key_pem = *its_key;
   } else if (!absl::IsNotFound(its_key.status())) {

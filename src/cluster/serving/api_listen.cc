@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/read_file.h"
 #include "cluster/serving/secret_file.h"
 
 namespace skiff::cluster {
@@ -35,7 +36,7 @@ absl::StatusOr<ListenAddress> ParseListen(const std::string& listen) {
 }
 
 absl::StatusOr<apiserver::Authenticator> ReadTokens(const std::string& path) {
-  const auto text = ReadWholeFile(path);
+  const auto text = ReadFileContents(path);
   if (!text.ok()) {
     return absl::NotFoundError(absl::StrCat("the token file ", path, " cannot be read"));
   }

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/json_value.h"
 #include "base/public_key.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "cluster/home.h"
 #include "cluster/membership/members.h"
@@ -78,7 +79,7 @@ absl::StatusOr<std::unique_ptr<WorkerDirectory>> WorkerDirectory::Open(
 }
 
 absl::Status WorkerDirectory::ReadFiles() {
-  const auto text = ReadWholeFile(data_dir_ + kWorkerIdentityFile);
+  const auto text = ReadFileContents(data_dir_ + kWorkerIdentityFile);
   if (!absl::IsNotFound(text.status())) {
     SKIFF_RETURN_IF_ERROR(text.status());
     auto identity = ParseWorkerIdentity(*text);
@@ -86,7 +87,7 @@ absl::Status WorkerDirectory::ReadFiles() {
       return DamagedWorkerFile(data_dir_ + kWorkerIdentityFile, identity.status());
     identity_ = *std::move(identity);
   }
-  const auto key = ReadWholeFile(data_dir_ + kWorkerKeyFile);
+  const auto key = ReadFileContents(data_dir_ + kWorkerKeyFile);
   if (absl::IsNotFound(key.status()) && !identity_) {
     SKIFF_ASSIGN_OR_RETURN(key_pem_, GeneratePrivateKey());
     return WriteSecretFile(data_dir_ + kWorkerKeyFile, key_pem_);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/image_reference.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/image_source.h"
@@ -102,7 +103,7 @@ absl::StatusOr<std::vector<NewImage>> StageImages(ImageStore* store, const Stagi
   std::map<std::string, std::string> ids;  // By name.
   for (const ImageManifest& manifest : manifests) {
     NewImage image;
-    SKIFF_ASSIGN_OR_RETURN(image.config, ReadWholeFile(manifest.config_path));
+    SKIFF_ASSIGN_OR_RETURN(image.config, ReadFileContents(manifest.config_path));
     const std::string id = DigestOf(image.config);
     if (!manifest.config_digest.empty() && manifest.config_digest != id) {
       return absl::InvalidArgumentError(

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "runtime/image/digest.h"
@@ -59,7 +60,7 @@ class Files {
   absl::StatusOr<std::string> Read(const std::string& name) const {
     const std::string path = Find(name);
     if (path.empty()) return absl::InvalidArgumentError(absl::StrCat("it lacks the file ", name));
-    return ReadWholeFile(path);
+    return ReadFileContents(path);
   }
 
   absl::StatusOr<std::string> Blob(const std::string& digest) const {
@@ -197,7 +198,7 @@ class LayoutReader {
       return absl::InvalidArgumentError("its image indexes nest too deeply");
     }
     SKIFF_ASSIGN_OR_RETURN(const std::string path, files_->Blob(descriptor.digest));
-    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path));
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadFileContents(path));
     if (DigestOf(text) != descriptor.digest) {
       return absl::InvalidArgumentError(
           absl::StrCat("the blob ", descriptor.digest, " has another content"));

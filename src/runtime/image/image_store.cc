@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "runtime/file_tree.h"
@@ -91,7 +92,7 @@ std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
     for (const auto& pod : DirectoryEntries(node / "linux")) {
       for (const auto& container : DirectoryEntries(pod)) {
         if (!PathExists(container / "upper")) continue;
-        const std::string record = ReadWholeFile(container / "image").value_or("");
+        const std::string record = ReadFileContents(container / "image").value_or("");
         if (!record.empty()) ids.insert(record.substr(0, record.find('\n')));
       }
     }
@@ -133,7 +134,7 @@ absl::StatusOr<std::unique_ptr<ImageStore>> ImageStore::Open(std::string dir) {
 
 // Read anew for each call: another process may have changed it.
 absl::StatusOr<ImageIndex> ImageStore::ReadIndex() const {
-  const auto text = ReadWholeFile(dir_ + "/images");
+  const auto text = ReadFileContents(dir_ + "/images");
   if (absl::IsNotFound(text.status())) return ImageIndex();
   SKIFF_RETURN_IF_ERROR(text.status());
   return ImageIndex::Parse(*text);
@@ -152,7 +153,7 @@ bool ImageStore::HasLayer(const std::string& diff_id) const {
 }
 
 absl::StatusOr<std::string> ImageStore::ReadConfig(const std::string& id) const {
-  return ReadWholeFile(ConfigPath(id));
+  return ReadFileContents(ConfigPath(id));
 }
 
 void ImageStore::MarkUsed(const std::string& id) const {
@@ -245,7 +246,7 @@ absl::StatusOr<Image> ImageStore::ReadImage(const ImageIndex& index, const std::
   for (const std::string& diff_id : Strings(root["rootfs"]["diff_ids"])) {
     image.layer_dirs.push_back(LayerPath(diff_id));
     int64_t size = 0;
-    const auto text = ReadWholeFile(absl::StrCat(image.layer_dirs.back(), ".size"));
+    const auto text = ReadFileContents(absl::StrCat(image.layer_dirs.back(), ".size"));
     if (text.ok() && absl::SimpleAtoi(*text, &size)) image.size_bytes += size;
   }
   if (const std::string parents = LayerPath(id) + ".parents"; PathExists(parents)) {

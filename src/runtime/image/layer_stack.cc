@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
@@ -161,7 +162,7 @@ absl::StatusOr<bool> BuildParentsLayer(const std::vector<std::string>& layer_dir
   std::set<std::string> names;
   std::set<std::string> implicit;
   for (const std::string& layer : layer_dirs) {
-    const std::string list = ReadWholeFile(layer + ".implicit").value_or("");
+    const std::string list = ReadFileContents(layer + ".implicit").value_or("");
     for (const absl::string_view name : absl::StrSplit(list, '\0', absl::SkipEmpty())) {
       if (std::count(name.begin(), name.end(), '/') >= kMaxCorrectedDepth) continue;
       if (&layer != &layer_dirs.front()) names.emplace(name);

@@ -19,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/layer.h"
@@ -72,7 +73,7 @@ class LayerPacker::State {
 
   absl::StatusOr<std::string> Next() {
     if (!std::exchange(started_, true)) {
-      const std::string list = ReadWholeFile(root_ + ".implicit").value_or("");
+      const std::string list = ReadFileContents(root_ + ".implicit").value_or("");
       implicit_ = absl::StrSplit(list, '\0', absl::SkipEmpty());
     }
     while (!ended_ && output_.size() < kPackedPieceBytes) {

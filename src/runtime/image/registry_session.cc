@@ -11,7 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
+#include "base/percent_encode.h"
 #include "base/status.h"
 #include "runtime/image/digest.h"
 
@@ -25,24 +25,13 @@ constexpr absl::Duration kStallTimeout = absl::Seconds(60);
 constexpr absl::Duration kSmallRequestTimeout = absl::Minutes(2);
 constexpr absl::Duration kFirstRetryDelay = absl::Milliseconds(250);
 constexpr absl::Duration kLongestRetryAfter = absl::Seconds(10);
+constexpr char kUnreserved[] = "-._~";  // RFC 3986, section 2.3.
 constexpr char kManifestTypes[] =
     "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
     "application/vnd.docker.distribution.manifest.list.v2+json, "
     "application/vnd.docker.distribution.manifest.v2+json";
 
 absl::Status PullCancelled() { return absl::CancelledError("the pull was cancelled"); }
-
-std::string QueryEscaped(absl::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (absl::ascii_isalnum(c) || absl::StrContains("-._~", c)) {
-      out += c;
-    } else {
-      absl::StrAppendFormat(&out, "%%%02X", static_cast<unsigned char>(c));
-    }
-  }
-  return out;
-}
 
 std::string RegistryMessage(const std::string& body) {
   simdjson::dom::parser parser;
@@ -107,8 +96,10 @@ http::ClientRequest TokenRequest(std::map<std::string, std::string> challenge,
                                  const std::string& repository,
                                  const RegistryCredential& credential) {
   if (challenge["scope"].empty()) challenge["scope"] = "repository:" + repository + ":pull";
-  std::string form = "scope=" + QueryEscaped(challenge["scope"]);
-  if (!challenge["service"].empty()) form += "&service=" + QueryEscaped(challenge["service"]);
+  std::string form = "scope=" + PercentEncode(challenge["scope"], kUnreserved);
+  if (!challenge["service"].empty()) {
+    form += "&service=" + PercentEncode(challenge["service"], kUnreserved);
+  }
   http::ClientRequest request;
   request.url = challenge["realm"];
   request.timeout = kSmallRequestTimeout;
@@ -120,7 +111,7 @@ http::ClientRequest TokenRequest(std::map<std::string, std::string> challenge,
   request.method = "POST";
   request.headers = {{"Content-Type", "application/x-www-form-urlencoded"}};
   request.body = absl::StrCat(form, "&grant_type=refresh_token&client_id=skiff&refresh_token=",
-                              QueryEscaped(credential.identity_token));
+                              PercentEncode(credential.identity_token, kUnreserved));
   return request;
 }
 
