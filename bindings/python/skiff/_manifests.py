@@ -165,7 +165,7 @@ def job_manifest(image: str | None, command: str | Sequence[str] | None,
         container["env"] = [{"name": key, "value": _literal(str(value))}
                             for key, value in env.items()]
     amounts = {key: str(value) for key, value in (("cpu", cpu), ("memory", memory))
-               if value is not None}
+               if value not in (None, "")}
     if amounts:
         container["resources"] = {"requests": amounts, "limits": amounts}
     pod: Object = {"restartPolicy": "Never", "terminationGracePeriodSeconds": 5,
@@ -177,7 +177,7 @@ def job_manifest(image: str | None, command: str | Sequence[str] | None,
     annotations = {**({RUN_SECONDS: "0"} if simulated else {}), **(annotations or {})}
     spec: Object = {"backoffLimit": 0,
                     "template": {"metadata": {"annotations": annotations}, "spec": pod}}
-    if timeout is not None and timeout < 1 << 31:
+    if timeout is not None and timeout < (1 << 31) - 1:
         spec["activeDeadlineSeconds"] = math.ceil(timeout)
     return {"apiVersion": "batch/v1", "kind": "Job", "spec": spec,
             "metadata": {"name": name} if name else {"generateName": "run-"}}

@@ -59,6 +59,8 @@ def _job_result(backend: Backend, job: Object, end: Object) -> JobResult:
                        end.get("message", ""))
     if not result.succeeded and CANCELLED in job["metadata"].get("annotations", {}):
         result.reason, result.message = "Cancelled", "the Job was cancelled"
+    if result.reason == "DeadlineExceeded" and (warning := last_warning(backend, job, True)):
+        result.message += f"; the last warning about its pods was {warning}"
     for pod in pods_of(backend, job):
         for status in container_statuses(pod):
             ended = (status.get("state", {}).get("terminated")
@@ -129,12 +131,12 @@ class Operations:
     async def _job_ends(self, watch: Stream[Event], pending: dict[str, Object], deadline: Deadline,
                         advance: bool) -> AsyncGenerator[JobResult, None]:
         """Removes Jobs from `pending`, which maps UIDs to metadata, and yields their results.
-        Stops early at the deadline."""
+        Stops early at the deadline, or when a virtual clock was advanced by the limit."""
         advance = advance and self.backend._virtual_seed() is not None
         advanced = 0.0
         while pending:
             advancing = advance and advanced < _VIRTUAL_LIMIT_SECONDS and not deadline.passed()
-            event = await self.io.next(watch, 0 if advancing else deadline.left())
+            event = await self.io.next(watch, 0 if advance else deadline.left())
             if event is None and not advancing:
                 return
             if event is None:
@@ -221,26 +223,15 @@ class Operations:
             return await self._job_end(watch, created["metadata"], deadline, True)
 
     async def finish_job(self, name: str, namespace: str, deadline: Deadline) -> JobResult:
-        """As wait_job, but advances a virtual clock and explains an exceeded deadline."""
-        result = await self.wait_job(name, namespace, deadline, advance=True)
-        if result.reason == "DeadlineExceeded":
-            try:
-                job = await self._get(JOBS, name, namespace)
-            except errors.NotFoundError:
-                return result
-            if warning := await self.io.call(last_warning, self.backend, job, True):
-                result.message += f"; the last warning about its pods was {warning}"
-        return result
+        """As wait_job, but advances a virtual clock."""
+        return await self.wait_job(name, namespace, deadline, advance=True)
 
     async def job_output(self, name: str, namespace: str, deadline: Deadline) -> JobOutput:
         result = await self.finish_job(name, namespace, deadline)
         output = b""
         if result.containers:
             last = result.containers[-1]
-            try:
-                output = await self.logs(last.pod, last.container, namespace, 0)
-            except (errors.NotFoundError, errors.ConflictError):
-                pass  # The pod was deleted, or its container never started.
+            output = await self._logs_or_nothing(last.pod, last.container, namespace, 0)
         return JobOutput(**vars(result), output=output)
 
     async def cancel_job(self, name: str, namespace: str, deadline: Deadline) -> JobResult:
@@ -252,12 +243,12 @@ class Operations:
         await self.io.call(self.backend.patch, JOBS, name, {
             "metadata": {"annotations": {CANCELLED: "true"}},
             "spec": {"activeDeadlineSeconds": 0, "suspend": False}}, namespace)
-        return await self.wait_job(name, namespace, deadline, advance=True)
+        return await self.finish_job(name, namespace, deadline)
 
     async def find_pod(self, target: str, container: str | None,
                        namespace: str) -> tuple[str, str | None]:
-        """Resolves "POD" or "KIND/NAME" to a pod and a container: the newest pod that has started,
-        or else the newest."""
+        """Resolves "POD" or "KIND/NAME" to a pod and a container: the newest pod in which that
+        container has started, or else the newest."""
         if not isinstance(target, str) or "/" not in target:
             return target, container
         kind, _, name = target.partition("/")
@@ -270,7 +261,8 @@ class Operations:
         pods = await self.io.call(pods_of, self.backend, owner)
         if not pods:
             raise _not_found(f"{target} has no pod")
-        pod = ([pod for pod in pods if _has_started(pod, container)] or pods)[-1]
+        started = [pod for pod in pods if _has_started(pod, container or _container(pod, None))]
+        pod = (started or pods)[-1]
         return pod["metadata"]["name"], _container(pod, container)
 
     async def logs(self, target: str, container: str | None, namespace: str, offset: int) -> bytes:
@@ -282,7 +274,14 @@ class Operations:
         """As logs, but empty while the Job has no pod that has started."""
         job = await self._get(JOBS, name, namespace)
         pod = await self._started_pod(job, container)
-        return b"" if pod is None else await self.logs(*pod, namespace, offset)
+        return b"" if pod is None else await self._logs_or_nothing(*pod, namespace, offset)
+
+    async def _logs_or_nothing(self, pod: str, container: str, namespace: str,
+                               offset: int) -> bytes:
+        try:
+            return await self.logs(pod, container, namespace, offset)
+        except (errors.NotFoundError, errors.ConflictError):
+            return b""  # The pod was deleted, or its container never started.
 
     async def _started_pod(self, owner: Object, container: str | None) -> tuple[str, str] | None:
         for pod in reversed(await self.io.call(pods_of, self.backend, owner)):

@@ -51,7 +51,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
                                                         std::function<void(std::string)> on_data,
                                                         std::function<void(absl::Status)> on_end) {
   SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr found,
-                         FindTargetPod(objects, query.name_space, query.pod));
+                         FindTargetPod(objects, query.name_space, query.pod, query.container));
   const auto& pod = found->As<corev1::Pod>();
   if (pod.spec().node_name().empty()) {
     return absl::FailedPreconditionError(

@@ -36,7 +36,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> OpenExecStream(Objects& objects,
                                                              ProcessSink sink) {
   if (query.command.empty()) return absl::InvalidArgumentError("cannot exec: the command is empty");
   SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr found,
-                         FindTargetPod(objects, query.name_space, query.pod));
+                         FindTargetPod(objects, query.name_space, query.pod, query.container));
   const auto& pod = found->As<corev1::Pod>();
   const std::string& name = pod.metadata().name();
   const std::string container = query.container.empty() ? DefaultContainerOf(pod) : query.container;

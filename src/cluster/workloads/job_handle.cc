@@ -43,8 +43,15 @@ absl::StatusOr<std::string> Job::Logs(const std::string& container) const {
   LogQuery query;
   query.name_space = ref_.name_space;
   query.pod = ref_.kind + "/" + ref_.name;
+  if (container.empty()) return LogsOrNothing(cluster_, query);
   query.container = container;
-  return container.empty() ? LogsOrNothing(cluster_, query) : cluster_->Logs(query);
+  auto logs = cluster_->Logs(query);
+  if (absl::IsFailedPrecondition(logs.status())) return "";
+  if (!absl::IsNotFound(logs.status())) return logs;
+  // An unknown container is an error, but a Job without a pod has an empty log.
+  query.container.clear();
+  query.tail_lines = 0;
+  return absl::IsNotFound(cluster_->Logs(query).status()) ? "" : logs;
 }
 
 }  // namespace skiff

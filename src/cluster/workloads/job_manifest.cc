@@ -81,7 +81,9 @@ absl::StatusOr<std::string> ManifestOfRun(const RunOptions& options, bool simula
     return absl::InvalidArgumentError("cannot run a Job: give an image, a command or both");
   }
   if (options.timeout <= absl::ZeroDuration()) {
-    return absl::InvalidArgumentError("cannot run a Job: its timeout must be above 0");
+    return absl::InvalidArgumentError(absl::StrCat("cannot run a Job: timeout is ",
+                                                   absl::FormatDuration(options.timeout),
+                                                   "; it must be above 0"));
   }
   JsonValue job = JsonValue::Object();
   job.Member("apiVersion") = JsonValue::String("batch/v1");

@@ -1,10 +1,10 @@
 #include "cluster/workloads/job_result.h"
 
-#include <algorithm>
+#include <memory>
 
 #include "absl/strings/str_cat.h"
-#include "api/time.h"
 #include "base/status.h"
+#include "cluster/workloads/workload_pods.h"
 
 namespace skiff::cluster {
 namespace {
@@ -17,36 +17,29 @@ const batchv1::JobCondition* Terminal(const batchv1::Job& job) {
   return nullptr;
 }
 
+absl::Status DeletedBeforeItEnded(const std::string& name) {
+  return absl::NotFoundError(absl::StrCat("jobs.batch \"", name, "\" was deleted before it ended"));
+}
+
 }  // namespace
 
-absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
-                                     absl::Duration timeout) {
+absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectPtr& job) {
+  const batchv1::JobCondition* end = Terminal(job->As<batchv1::Job>());
+  if (end == nullptr) return DeletedBeforeItEnded(job->meta().name());
   JobResult result;
-  std::string uid;
-  // Taken from the state that ended the wait: the job may be removed as soon as it has ended.
-  const auto has_ended = [&](const api::Object& object) {
-    const batchv1::JobCondition* end = Terminal(object.As<batchv1::Job>());
-    if (end == nullptr) return false;
-    result.succeeded = end->type() == "Complete";
-    result.reason = end->reason();
-    result.message = end->message();
-    if (!result.succeeded && object.meta().annotations().count(kCancelledAnnotation) != 0) {
-      result.reason = "Cancelled";
-      result.message = "the Job was cancelled";
-    }
-    uid = object.meta().uid();
-    return true;
-  };
-  SKIFF_RETURN_IF_ERROR(objects.WaitUntil(job, has_ended, "the job to complete or fail", timeout));
-  SKIFF_ASSIGN_OR_RETURN(
-      client::ListResult pods,
-      objects.List(
-          {"pods", job.name_space, absl::StrCat("batch.kubernetes.io/controller-uid=", uid), ""}));
-  std::sort(pods.items.begin(), pods.items.end(), [](const auto& a, const auto& b) {
-    return api::ToAbsl(a->meta().creation_timestamp()) <
-           api::ToAbsl(b->meta().creation_timestamp());
-  });
-  for (const api::ObjectPtr& pod : pods.items) {
+  result.succeeded = end->type() == "Complete";
+  result.reason = end->reason();
+  result.message = end->message();
+  if (!result.succeeded && job->meta().annotations().count(kCancelledAnnotation) != 0) {
+    result.reason = "Cancelled";
+    result.message = "the Job was cancelled";
+  }
+  if (result.reason == "DeadlineExceeded") {
+    const std::string warning = LastWarningAboutPodsOf(objects, job->meta());
+    if (!warning.empty()) result.message += "; the last warning about its pods was " + warning;
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<api::ObjectPtr> pods, PodsOfWorkload(objects, job));
+  for (const api::ObjectPtr& pod : pods) {
     const corev1::PodStatus& state = pod->As<corev1::Pod>().status();
     for (const auto* statuses : {&state.init_container_statuses(), &state.container_statuses()}) {
       for (const corev1::ContainerStatus& status : *statuses) {
@@ -59,6 +52,28 @@ absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
     }
   }
   return result;
+}
+
+absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
+                                     absl::Duration timeout) {
+  constexpr char kAwaited[] = "the job to complete or fail";
+  bool existed = false;
+  // The state that ended the wait is kept, because the job may be removed as soon as it has ended.
+  api::ObjectPtr ended;
+  const auto has_ended = [&](const api::Object& object) {
+    existed = true;
+    if (Terminal(object.As<batchv1::Job>()) == nullptr) return false;
+    ended = api::Object::Make(std::make_unique<batchv1::Job>(object.As<batchv1::Job>()));
+    return true;
+  };
+  const absl::Status status = objects.WaitUntil(job, has_ended, kAwaited, timeout);
+  if (existed && absl::IsNotFound(status)) return DeletedBeforeItEnded(job.name);
+  if (existed && absl::IsDeadlineExceeded(status)) {
+    return absl::DeadlineExceededError(
+        absl::StrCat("timed out waiting for ", kAwaited, " on jobs.batch/", job.name));
+  }
+  SKIFF_RETURN_IF_ERROR(status);
+  return ResultOfLastState(objects, ended);
 }
 
 }  // namespace skiff::cluster

@@ -1,8 +1,11 @@
 #include "cluster/workloads/workload_calls.h"
 
 #include <algorithm>
+#include <atomic>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/codec.h"
 #include "api/custom_kind.h"
 #include "api/patch.h"
 #include "api/scale.h"
@@ -10,6 +13,7 @@
 #include "base/status.h"
 #include "cluster/objects/await.h"
 #include "cluster/workloads/job_manifest.h"
+#include "cluster/workloads/job_result.h"
 #include "cluster/workloads/workload_pods.h"
 #include "k8s.io/api/autoscaling/v1/generated.pb.h"
 #include "skiff/jobs.h"
@@ -129,31 +133,74 @@ absl::StatusOr<JobResult> WorkloadCalls::FinishJob(const ObjectRef& job, absl::D
     virtual_clock = parts.options.clock == ClockKind::kVirtual;
     return absl::OkStatus();
   }));
-  if (!virtual_clock) return WaitJob(job, timeout);
+  auto result = WaitJob(job, virtual_clock ? absl::ZeroDuration() : timeout);
+  if (!absl::IsDeadlineExceeded(result.status())) return result;
+  if (timeout <= absl::ZeroDuration()) {
+    return WithCauses(result.status(), job, /*clock_was_still=*/true);
+  }
+  return virtual_clock ? AdvanceUntilJobEnds(job, timeout) : result;
+}
+
+absl::StatusOr<JobResult> WorkloadCalls::AdvanceUntilJobEnds(const ObjectRef& job,
+                                                             absl::Duration timeout) {
   const absl::Duration end = SystemClock().Monotonic() + timeout;
+  // With ttlSecondsAfterFinished a Job may end and be deleted within one step.
+  std::atomic<bool> existed = false;
+  std::atomic<bool> deleted = false;
+  std::string last_state;  // Written once, before `deleted` is set.
+  const auto on_event = [&](skiff::WatchEvent event) {
+    existed = true;
+    if (event.type != skiff::WatchEvent::Type::kDeleted || deleted) return;
+    last_state = std::move(event.object_json);
+    deleted = true;
+  };
+  const ListQuery query{job.kind, job.name_space.empty() ? "default" : job.name_space, "",
+                        "metadata.name=" + job.name};
+  SKIFF_ASSIGN_OR_RETURN(const auto watch, Watch(query, on_event, [](const absl::Status&) {}));
   for (absl::Duration advanced;;) {
-    auto result = WaitJob(job, absl::ZeroDuration());
-    if (!absl::IsDeadlineExceeded(result.status())) return result;
-    if (advanced >= kLongestVirtualWait || SystemClock().Monotonic() >= end) {
-      return Explained(result.status(), job, timeout, /*clock_was_still=*/false);
-    }
     // Growing steps keep long Jobs cheap, and pass the end of a Job by a sixteenth at most.
     const absl::Duration step = std::clamp(advanced / 16, absl::Milliseconds(100), absl::Hours(1));
     SKIFF_RETURN_IF_ERROR(Advance(step));
     advanced += step;
+    auto result = WaitJob(job, absl::ZeroDuration());
+    if (deleted) return ResultOfDeletedJob(last_state);
+    const bool event_is_due = existed && absl::IsNotFound(result.status());
+    if (!event_is_due && !absl::IsDeadlineExceeded(result.status())) return result;
+    if (advanced >= kLongestVirtualWait || SystemClock().Monotonic() >= end) {
+      return WithCauses(result.status(), job, /*clock_was_still=*/false);
+    }
   }
 }
 
+absl::StatusOr<JobResult> WorkloadCalls::ResultOfDeletedJob(const std::string& json) {
+  SKIFF_ASSIGN_OR_RETURN(api::MessagePtr message, api::DecodeAnyJson(json));
+  const api::ObjectPtr job = api::Object::Make(std::move(message));
+  absl::StatusOr<JobResult> result;
+  SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) {
+    return (result = ResultOfLastState(parts.objects, job)).status();
+  }));
+  return result;
+}
+
 absl::Status WorkloadCalls::Explained(absl::Status status, const ObjectRef& object,
-                                      absl::Duration timeout, bool clock_was_still) {
-  if (!absl::IsDeadlineExceeded(status) || timeout <= absl::ZeroDuration()) return status;
+                                      absl::Duration timeout) {
+  if (timeout <= absl::ZeroDuration()) return status;
+  return WithCauses(std::move(status), object, /*clock_was_still=*/true);
+}
+
+absl::Status WorkloadCalls::WithCauses(absl::Status status, const ObjectRef& object,
+                                       bool clock_was_still) {
+  if (!absl::IsDeadlineExceeded(status)) return status;
   std::string message(status.message());
+  const auto append = [&message](absl::string_view cause) {
+    absl::StrAppend(&message, absl::StrContains(message, ": ") ? "; " : ": ", cause);
+  };
   WithParts([&](const OpenParts& parts) {
     const std::string cause =
         ExplainPods(parts.objects, object, parts.options.runtime == RuntimeKind::kFake);
-    if (!cause.empty()) absl::StrAppend(&message, "; ", cause);
+    if (!cause.empty()) append(cause);
     if (parts.options.clock == ClockKind::kVirtual && clock_was_still) {
-      absl::StrAppend(&message, "; the virtual clock stands still until it is advanced");
+      append("the virtual clock stands still until it is advanced");
     }
     return absl::OkStatus();
   }).IgnoreError();

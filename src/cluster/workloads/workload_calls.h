@@ -39,8 +39,12 @@ class WorkloadCalls : public Cluster {
 
   // Adds to the timeout of a wait what keeps the object's pods from making progress. A wait without
   // time only asks whether something is so, and gets no explanation.
-  absl::Status Explained(absl::Status status, const ObjectRef& object, absl::Duration timeout,
-                         bool clock_was_still = true);
+  absl::Status Explained(absl::Status status, const ObjectRef& object, absl::Duration timeout);
+
+ private:
+  absl::Status WithCauses(absl::Status status, const ObjectRef& object, bool clock_was_still);
+  absl::StatusOr<JobResult> AdvanceUntilJobEnds(const ObjectRef& job, absl::Duration timeout);
+  absl::StatusOr<JobResult> ResultOfDeletedJob(const std::string& json);
 };
 
 }  // namespace skiff::cluster
