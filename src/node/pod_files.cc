@@ -78,6 +78,18 @@ bool IsLoopbackNameserver(const std::string& server) {
   return absl::StartsWith(text, "127.") || text == "0.0.0.0" || text == "::1" || text == "::";
 }
 
+// The pod network has only IPv4. Cluster DNS asks an IPv6 name server on a pod's behalf, so it
+// takes that server's place in the order.
+std::vector<std::string> WithoutIpv6Nameservers(const std::vector<std::string>& servers,
+                                                const std::vector<std::string>& cluster_dns) {
+  std::vector<std::string> out;
+  for (const std::string& server : servers) {
+    const bool replaced = absl::StrContains(server, ':') && !cluster_dns.empty();
+    AddOnce(&out, replaced ? cluster_dns.front() : server);
+  }
+  return out;
+}
+
 // The machine's resolvers as pods can reach them: where a resolver listens on the machine's
 // loopback, whom it asks.
 std::string MachineResolvConf(bool host_network) {
@@ -166,6 +178,7 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
   if (policy != "None" && !pod.spec().host_network() && !places.on_host && !places.host_resolvers) {
     // The pod's loopback is its own. Cluster DNS reaches the host's loopback on its behalf.
     std::erase_if(dns.nameservers, IsLoopbackNameserver);
+    dns.nameservers = WithoutIpv6Nameservers(dns.nameservers, places.cluster_dns);
     if (dns.nameservers.empty()) dns.nameservers = places.cluster_dns;
   }
   if (cluster && !places.cluster_dns.empty() && !places.host_resolvers) {

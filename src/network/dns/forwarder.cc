@@ -33,8 +33,7 @@ class Forwarder::Lookup {
       : owner_(owner),
         key_(std::move(key)),
         question_(std::move(question)),
-        upstreams_(std::move(upstreams)),
-        first_(owner->preferred_) {}
+        upstreams_(std::move(upstreams)) {}
   ~Lookup() { owner_->loop_->Cancel(timer_); }
 
   std::vector<Callback>& callbacks() { return callbacks_; }
@@ -46,11 +45,11 @@ class Forwarder::Lookup {
     sent_ = EncodeUpstreamQuery(question_, edns_);
     const absl::Status status = Connect(transport);
     if (!status.ok()) return TryNext(status.message());
-    timer_ = owner_->loop_->PostAfter(kAttemptTimeout, [this] { TryNext("timed out"); });
+    timer_ = owner_->loop_->PostAfter(kAttemptTimeout, [this] { OnTimeout(); });
   }
 
  private:
-  size_t index() const { return (first_ + attempt_) % upstreams_.size(); }
+  size_t index() const { return attempt_ % upstreams_.size(); }
 
   absl::Status Connect(Transport transport) {
     const Upstream& upstream = upstreams_[index()];
@@ -84,7 +83,13 @@ class Forwarder::Lookup {
     if (errno != EAGAIN && errno != EINTR) TryNext(ErrnoStatus(errno, "receive").message());
   }
 
+  void OnTimeout() {
+    if (upstreams_.size() > 1) owner_->health_.OnTimeout(upstreams_[index()]);
+    TryNext("timed out");
+  }
+
   void OnReply(absl::string_view packet) {
+    owner_->health_.OnReply(upstreams_[index()]);
     UpstreamReply reply = ParseUpstreamReply(packet, sent_, question_);
     if (reply.kind != UpstreamReply::Kind::kComplete) {
       if (tcp_ != nullptr) return TryNext("sent a malformed reply");
@@ -97,7 +102,6 @@ class Forwarder::Lookup {
     if (rcode != Rcode::kNoError && rcode != Rcode::kNxDomain) {
       return TryNext(absl::StrCat("answered with response code ", static_cast<int>(rcode)));
     }
-    owner_->preferred_ = index();
     owner_->Finish(key_, std::move(reply), packet.size());
   }
 
@@ -115,7 +119,6 @@ class Forwarder::Lookup {
   const std::string key_;
   const Question question_;
   const std::vector<Upstream> upstreams_;
-  const size_t first_;
   size_t attempt_ = 0;
   bool edns_ = true;
   std::string sent_;
@@ -126,7 +129,11 @@ class Forwarder::Lookup {
 };
 
 Forwarder::Forwarder(Upstreams upstreams, UvExecutor* loop, Logger logger)
-    : upstreams_(std::move(upstreams)), loop_(loop), logger_(std::move(logger)) {}
+    : upstreams_(std::move(upstreams)),
+      loop_(loop),
+      logger_(std::move(logger)),
+      // The cache may hold denials of names that only the returning resolver knows.
+      health_(loop, logger_, [this] { ClearCache(); }) {}
 
 Forwarder::~Forwarder() = default;
 
@@ -149,13 +156,14 @@ void Forwarder::Resolve(const Question& question, Callback done) {
     ++waiting_;
     return pending->second->callbacks().push_back(std::move(done));
   }
-  const std::vector<Upstream>& upstreams = upstreams_.Current(now);
+  std::vector<Upstream> upstreams = health_.Order(upstreams_.Current(now), question);
   if (upstreams.empty()) {
     WarnOfFailure("the host's resolv.conf has no nameserver line");
     return done({Rcode::kServFail});
   }
   ++waiting_;
-  Lookup* lookup = (lookups_[key] = std::make_unique<Lookup>(this, key, question, upstreams)).get();
+  Lookup* lookup =
+      (lookups_[key] = std::make_unique<Lookup>(this, key, question, std::move(upstreams))).get();
   lookup->callbacks().push_back(std::move(done));
   lookup->Send(Transport::kUdp);
 }
@@ -165,10 +173,7 @@ void Forwarder::Finish(const std::string& key, UpstreamReply reply, size_t reply
   Response& response = reply.response;
   response.max_ttl_seconds = kLongestCacheSeconds;
   if (reply.ttl_seconds > 0) {
-    if (cache_bytes_ > kMostCacheBytes) {
-      cache_.clear();
-      cache_bytes_ = 0;
-    }
+    if (cache_bytes_ > kMostCacheBytes) ClearCache();
     const size_t records =
         response.answer.size() + response.authority.size() + response.additional.size();
     cache_bytes_ += reply_bytes + (records + 1) * kCachedRecordOverhead;
@@ -177,6 +182,11 @@ void Forwarder::Finish(const std::string& key, UpstreamReply reply, size_t reply
   }
   waiting_ -= lookup.mapped()->callbacks().size();
   for (const Callback& done : lookup.mapped()->callbacks()) done(response);
+}
+
+void Forwarder::ClearCache() {
+  cache_.clear();
+  cache_bytes_ = 0;
 }
 
 void Forwarder::WarnOfFailure(const std::string& cause) {

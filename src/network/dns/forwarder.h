@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/uv_executor.h"
 #include "network/dns/message.h"
+#include "network/dns/upstream_health.h"
 #include "network/dns/upstreams.h"
 
 namespace skiff::network::dns {
@@ -38,12 +39,13 @@ class Forwarder {
   };
 
   void Finish(const std::string& key, UpstreamReply reply, size_t reply_bytes);
+  void ClearCache();
   void WarnOfFailure(const std::string& cause);
 
   Upstreams upstreams_;
   UvExecutor* const loop_;
   const Logger logger_;
-  size_t preferred_ = 0;  // The index of the resolver that answered last.
+  UpstreamHealth health_;
   absl::Duration next_warning_ = -absl::InfiniteDuration();
 
   absl::flat_hash_map<std::string, std::unique_ptr<Lookup>> lookups_;
