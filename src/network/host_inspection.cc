@@ -17,6 +17,8 @@ namespace {
 
 // VPN clients override the default route with two routes of length 1.
 constexpr int kShortestSpecificRoute = 8;
+constexpr int kJumboMtu = 9000;
+constexpr int kSmallestIpv4Mtu = 68;
 
 // Version 0.1 named its bridges "s", five hex digits, "n" and the node's number.
 bool IsSkiffLink(const std::string& name) {
@@ -141,11 +143,39 @@ std::string HostNetwork::ForeignUseOf(const Subnet& range) const {
   return "";
 }
 
-bool HostNetwork::RoutedToOtherCluster(const Subnet& range, const std::string& own_link) const {
-  return std::any_of(routes_.begin(), routes_.end(), [&](const Route& route) {
+std::set<uint32_t> HostNetwork::OtherNodesRouting(const Subnet& range,
+                                                  const std::string& own_link) const {
+  std::set<uint32_t> found;
+  for (const Route& route : routes_) {
     const std::string link = NameOf(route.link);
-    return route.destination.Overlaps(range) && IsSkiffLink(link) && link != own_link;
-  });
+    if (!route.destination.Overlaps(range) || !IsSkiffLink(link) || link == own_link) continue;
+    for (const LinkAddress& assigned : addresses_) {
+      if (assigned.link == route.link) found.insert(assigned.address);
+    }
+  }
+  return found;
+}
+
+std::optional<Link> HostNetwork::DefaultLink() const {
+  const Route* best = nullptr;
+  for (const Route& route : routes_) {
+    if (route.destination.length != 0 || route.link == 0) continue;
+    if (best == nullptr || route.metric < best->metric) best = &route;
+  }
+  for (const Link& link : links_) {
+    if (best != nullptr && link.index == best->link) return link;
+  }
+  return std::nullopt;
+}
+
+std::optional<int> HostNetwork::PodMtu(uint32_t underlay) const {
+  if (underlay == 0) {
+    const std::optional<Link> link = DefaultLink();
+    return link ? std::optional(std::min(link->mtu, kEthernetMtu)) : std::nullopt;
+  }
+  const absl::StatusOr<Link> link = LinkWith(underlay);
+  if (!link.ok()) return std::nullopt;
+  return std::max(std::min(link->mtu, kJumboMtu) - kVxlanOverhead, kSmallestIpv4Mtu);
 }
 
 uint32_t HostNetwork::MainAddress() const {

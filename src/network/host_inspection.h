@@ -3,6 +3,8 @@
 // Threads: any. Calls block on the kernel briefly and change nothing.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,8 +24,15 @@ class HostNetwork {
   // Describes a route or a name server of the host, other than Skiff's own, that lies in `range` or
   // covers it. Empty if there is none. Default routes do not count.
   std::string ForeignUseOf(const Subnet& range) const;
-  // Whether a route to `range` leads to another Skiff node than the one with the link `own_link`.
-  bool RoutedToOtherCluster(const Subnet& range, const std::string& own_link) const;
+  // Returns the host addresses of the Skiff nodes to which a route to `range` leads, except for the
+  // node with the link `own_link`.
+  std::set<uint32_t> OtherNodesRouting(const Subnet& range, const std::string& own_link) const;
+  // Returns the link of the default route with the lowest metric, if there is one.
+  std::optional<Link> DefaultLink() const;
+  // Returns the MTU for pods: that of the link with the address `underlay` less the overlay's
+  // headers, or, if `underlay` is 0, that of the default link up to 1500. Returns nothing if there
+  // is no such link.
+  std::optional<int> PodMtu(uint32_t underlay) const;
   // The address of the link with the default route, or else any that is neither Skiff's nor
   // loopback. 0 if there is none.
   uint32_t MainAddress() const;

@@ -25,6 +25,7 @@ inline constexpr char kVxlanName[] = "vxlan0";
 
 inline constexpr uint16_t kVxlanPort = 4789;
 inline constexpr int kVxlanOverhead = 50;
+inline constexpr int kEthernetMtu = 1500;
 
 // The first two addresses of a node's pod subnet are reserved. The router address belongs to the
 // node's network namespace, the host address to the host's end of the link to that namespace.

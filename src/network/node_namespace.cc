@@ -90,6 +90,18 @@ absl::StatusOr<UniqueFd> ClaimName(const std::string& name, const std::string& s
 
 }  // namespace
 
+std::vector<std::string> StateDirsOfPinnedNamespaces() {
+  std::vector<std::string> out;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(kPinDirectory, error)) {
+    const std::filesystem::path& path = entry.path();
+    if (path.extension() == kOwnerSuffix && absl::StartsWith(path.stem().string(), kHostLinkPrefix)) {
+      std::getline(std::ifstream(path), out.emplace_back(), '\0');
+    }
+  }
+  return out;
+}
+
 NodeNamespace::NodeNamespace(NodeLayout layout, NetworkNamespace host, NetworkNamespace inside,
                              Rtnetlink host_routing, Rtnetlink inside_routing)
     : layout_(std::move(layout)),
@@ -134,6 +146,11 @@ absl::StatusOr<std::unique_ptr<NodeNamespace>> NodeNamespace::Open(NodeLayout la
 std::string NodeNamespace::overlay_table() const { return OverlayTableOf(name_); }
 uint32_t NodeNamespace::mark() const { return MarkOf(name_); }
 
+void NodeNamespace::SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet) {
+  layout_.underlay = underlay;
+  layout_.direct_subnet = direct_subnet;
+}
+
 absl::Status NodeNamespace::InspectHost() {
   SKIFF_ASSIGN_OR_RETURN(const HostNetwork found, HostNetwork::Read(&host_routing_));
   const auto holder = found.LinkWith(layout_.host_address());
@@ -146,10 +163,8 @@ absl::Status NodeNamespace::InspectHost() {
         " is in use on this machine by the node at ", other,
         "; stop that cluster with its pods, or create this one with another --cluster-cidr"));
   }
-  if (layout_.underlay != 0) {
-    SKIFF_ASSIGN_OR_RETURN(const Link link, found.LinkWith(layout_.underlay));
-    mtu_ = std::min(link.mtu, 9000) - kVxlanOverhead;
-  }
+  if (layout_.underlay != 0) SKIFF_RETURN_IF_ERROR(found.LinkWith(layout_.underlay).status());
+  mtu_ = found.PodMtu(layout_.underlay).value_or(kEthernetMtu);
   // A route to the Service range must not cut the host off from addresses that it uses.
   if (const std::string use = found.ForeignUseOf(layout_.services); !use.empty()) {
     route_services_ = false;
@@ -157,10 +172,8 @@ absl::Status NodeNamespace::InspectHost() {
                                      " overlaps ", use,
                                      ", so only pods reach ClusterIPs; to reach "
                                      "them from the host, create the cluster with --service-cidr"));
-  } else if (layout_.primary && found.RoutedToOtherCluster(layout_.services, name_)) {
-    warnings_.push_back(absl::StrCat(
-        "other nodes on this machine also use the Service range ", layout_.services.ToString(),
-        "; programs outside pods reach the ClusterIPs of the cluster that started first"));
+  } else if (layout_.primary) {
+    service_range_sharers_ = found.OtherNodesRouting(layout_.services, name_);
   }
   return absl::OkStatus();
 }
@@ -223,14 +236,21 @@ absl::Status NodeNamespace::ConfigureInside() {
   return routing.SetRoute({.link = uplink_, .gateway = layout_.host_address()});
 }
 
-absl::Status NodeNamespace::ConfigureHost() {
+std::vector<NodeNamespace::Sysctl> NodeNamespace::HostSysctls() const {
   // Replies to egress traffic and requests to node ports arrive on the host's other links.
-  SKIFF_RETURN_IF_ERROR(host_.SetSysctl("ipv4/ip_forward", "1"));
+  std::vector<Sysctl> all = {{"ipv4/ip_forward", "1"}};
   // route_localnet lets connections to 127.0.0.1:NODEPORT leave through this link. It exposes
   // nothing: the namespace at the other end forwards no packet to a loopback address.
   for (const auto& [name, value] :
        {std::pair{"forwarding", "1"}, {"rp_filter", "2"}, {"route_localnet", "1"}}) {
-    SKIFF_RETURN_IF_ERROR(host_.SetSysctl(absl::StrCat("ipv4/conf/", name_, "/", name), value));
+    all.push_back({absl::StrCat("ipv4/conf/", name_, "/", name), value});
+  }
+  return all;
+}
+
+absl::Status NodeNamespace::ConfigureHost() {
+  for (const auto& [name, value] : HostSysctls()) {
+    SKIFF_RETURN_IF_ERROR(host_.SetSysctl(name, value));
   }
   host_.SetSysctl(absl::StrCat("ipv6/conf/", name_, "/disable_ipv6"), "1").IgnoreError();
   SKIFF_RETURN_IF_ERROR(host_routing_.SetAddress(host_link_, layout_.host_address()));

@@ -4,7 +4,10 @@
 // Threads: the const methods from any; the others from one at a time. Calls block on the kernel.
 #pragma once
 
+#include <atomic>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,8 +16,16 @@
 
 namespace skiff::network {
 
+// Returns the state directories of the nodes that have a namespace on this host.
+std::vector<std::string> StateDirsOfPinnedNamespaces();
+
 class NodeNamespace {
  public:
+  struct Sysctl {
+    std::string name;  // Below /proc/sys/net/.
+    std::string value;
+  };
+
   // Finds or creates the namespace. The calling thread's namespace is "the host". Also removes the
   // namespaces of nodes whose process and state directory are both gone.
   static absl::StatusOr<std::unique_ptr<NodeNamespace>> Open(NodeLayout layout);
@@ -23,6 +34,11 @@ class NodeNamespace {
   absl::Status Reconcile();
   // Removes the namespace and everything that the node has added to the host. Idempotent.
   absl::Status Remove();
+
+  // Changes these two members of the layout, which only the caller's thread may read.
+  void SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet);
+  // Sets the MTU of the links that are configured from now on.
+  void SetMtu(int mtu) { mtu_ = mtu; }
 
   const NodeLayout& layout() const { return layout_; }
   const NetworkNamespace& host() const { return host_; }
@@ -35,10 +51,15 @@ class NodeNamespace {
   uint32_t mark() const;
   // The MTU of pods.
   int mtu() const { return mtu_; }
+  // The settings that the node needs on the host.
+  std::vector<Sysctl> HostSysctls() const;
   // Whether Open has created the namespace.
   bool created() const { return created_; }
   // What Open found that keeps the host from reaching some of the cluster's addresses.
   const std::vector<std::string>& warnings() const { return warnings_; }
+  // The host addresses of other nodes on this machine that Open found to use the Service range.
+  // Empty unless this node is the primary one.
+  const std::set<uint32_t>& service_range_sharers() const { return service_range_sharers_; }
 
   Rtnetlink& host_routing() { return host_routing_; }
   Rtnetlink& inside_routing() { return inside_routing_; }
@@ -54,7 +75,7 @@ class NodeNamespace {
   absl::Status ConfigureInside();
   absl::Status ConfigureHost();
 
-  const NodeLayout layout_;
+  NodeLayout layout_;
   const std::string name_;
   const NetworkNamespace host_;
   const NetworkNamespace inside_;
@@ -62,7 +83,8 @@ class NodeNamespace {
   Rtnetlink inside_routing_;
   UniqueFd owner_lock_;
   std::vector<std::string> warnings_;
-  int mtu_ = 1500;
+  std::set<uint32_t> service_range_sharers_;
+  std::atomic<int> mtu_ = kEthernetMtu;
   int host_link_ = 0;
   int uplink_ = 0;
   bool created_ = false;

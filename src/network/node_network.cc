@@ -9,9 +9,11 @@
 #include "base/run_on_loop.h"
 #include "base/status.h"
 #include "network/balancer/balancer_agent.h"
+#include "network/host_follower.h"
 #include "network/kernel/netlink_monitor.h"
 #include "network/policy/policy_enforcer.h"
 #include "network/proxy/service_proxy.h"
+#include "network/service_range_check.h"
 #include "network/vxlan/overlay.h"
 
 namespace skiff::network {
@@ -38,7 +40,7 @@ bool RemovesSomething(const NetlinkReply& notification) {
 
 class NodeNetwork::Reconciler {
  public:
-  Reconciler(NodeNamespace* node, const PodLinks* pods, NetlinkSocket host, NetlinkSocket inside,
+  Reconciler(NodeNamespace* node, PodLinks* pods, NetlinkSocket host, NetlinkSocket inside,
              client::Client* client, UvExecutor* loop, const Logger& logger)
       : node_(node),
         loop_(loop),
@@ -52,6 +54,9 @@ class NodeNetwork::Reconciler {
         overlay_(node, &host_, client, loop, &events_, logger,
                  [this](const std::set<Subnet>& pods) { return proxy_.AdmitDirectPeers(pods); }),
         policy_(node, pods, &inside_, client, loop, logger),
+        follower_(node, pods, loop, logger,
+                  [this](bool mtu_changed) { OnHostRefresh(mtu_changed); }),
+        range_check_(node, client, loop, logger),
         patience_timer_(loop->PostAfter(kFirstSyncPatience, [this] { EndWaiting(); })) {
     proxy_.SetExtension(std::bind_front(&BalancerAgent::Update, &balancers_));
   }
@@ -61,6 +66,7 @@ class NodeNetwork::Reconciler {
   }
 
   absl::Status WatchKernel() {
+    SKIFF_RETURN_IF_ERROR(follower_.Start());
     SKIFF_RETURN_IF_ERROR(Watch(node_->host(), NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, host_.port(),
                                 [this](const NetlinkReply& change) {
                                   return ChangesNftTable(change, node_->name()) ||
@@ -83,6 +89,14 @@ class NodeNetwork::Reconciler {
                           (link == node_->uplink() || link == overlay_.device()) &&
                           !IsOwnChange(change);
                  });
+  }
+
+  void SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet) {
+    node_->SetUnderlay(underlay, direct_subnet);
+    policy_.Rebuild();
+    proxy_.Resync();
+    overlay_.Rebuild();
+    follower_.ScheduleRefresh();
   }
 
   ServiceProxy& proxy() { return proxy_; }
@@ -124,6 +138,11 @@ class NodeNetwork::Reconciler {
     const int link = LinkOfNotification(change);
     return RemovesSomething(change) && link != 0 &&
            (link == node_->host_link() || link == overlay_.direct_link());
+  }
+
+  void OnHostRefresh(bool mtu_changed) {
+    balancers_.OnHostChange();
+    if (mtu_changed) Repair();  // It gives the uplink and the VXLAN device the new MTU.
   }
 
   void ScheduleRepair(absl::Duration delay) {
@@ -172,6 +191,8 @@ class NodeNetwork::Reconciler {
   ServiceProxy proxy_;
   Overlay overlay_;
   PolicyEnforcer policy_;
+  HostFollower follower_;
+  ServiceRangeCheck range_check_;
   std::vector<std::unique_ptr<NetlinkMonitor>> monitors_;
   Notification first_sync_;
   Executor::TimerId patience_timer_;
@@ -238,6 +259,12 @@ absl::StatusOr<UniqueFd> NodeNetwork::BindForService(const std::string& service,
   SKIFF_ASSIGN_OR_RETURN(UniqueFd socket, node_->inside().Bind(type, router, port));
   RouteService(service, {router, port});
   return socket;
+}
+
+void NodeNetwork::SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet) {
+  RunOnLoop(loop_, [&] {
+    if (reconciler_ != nullptr) reconciler_->SetUnderlay(underlay, direct_subnet);
+  });
 }
 
 void NodeNetwork::RouteService(const std::string& service, Backend backend) {

@@ -33,6 +33,8 @@ class NodeNetwork {
   absl::StatusOr<UniqueFd> BindForService(const std::string& service, int type, uint16_t port);
   // Sends the traffic of that Service to `backend`.
   void RouteService(const std::string& service, Backend backend);
+  // Moves the overlay, node ports and policies to another address of the machine.
+  void SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet);
 
   PodLinks* pods() { return pods_.get(); }
   const NodeNamespace& node() const { return *node_; }

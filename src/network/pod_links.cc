@@ -105,10 +105,13 @@ absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t 
   SKIFF_RETURN_IF_ERROR(EnsurePair(number, pod, &pod_routing));
   SKIFF_ASSIGN_OR_RETURN(const Link outer, routing_.GetLink(PodLinkName(number)));
   SKIFF_ASSIGN_OR_RETURN(const Link inner, pod_routing.GetLink(kPodInterface));
-  SKIFF_RETURN_IF_ERROR(routing_.SetUp(outer.index));
+  attached_[pod_uid] = {head_pid, pod.id()};
+  // The pair may be from an earlier run, when the host's link had another MTU.
+  const int mtu = node_->mtu();
+  SKIFF_RETURN_IF_ERROR(routing_.SetUp(outer.index, mtu));
   SKIFF_RETURN_IF_ERROR(routing_.SetRoute({.destination = {address, 32}, .link = outer.index}));
   SKIFF_RETURN_IF_ERROR(pod_routing.SetAddress(inner.index, address));
-  SKIFF_RETURN_IF_ERROR(pod_routing.SetUp(inner.index));
+  SKIFF_RETURN_IF_ERROR(pod_routing.SetUp(inner.index, mtu));
   SKIFF_RETURN_IF_ERROR(pod_routing.SetRoute({.link = inner.index, .gateway = layout.router()}));
   return PodAddress{FormatIpv4(address), 32, FormatIpv4(layout.router())};
 }
@@ -117,6 +120,7 @@ absl::Status PodLinks::Release(const std::string& pod_uid) {
   const std::string path = absl::StrCat(lease_dir_, "/", pod_uid);
   if (unlink(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, path);
   leases_.erase(pod_uid);
+  attached_.erase(pod_uid);
   return absl::OkStatus();
 }
 
@@ -157,6 +161,27 @@ absl::Status PodLinks::Retain(const std::set<std::string>& pod_uids) {
   }
   for (const std::string& uid : gone) SKIFF_RETURN_IF_ERROR(Release(uid));
   return absl::OkStatus();
+}
+
+absl::Status PodLinks::UpdateMtuOf(uint32_t number, const Attached& pod) {
+  const int mtu = node_->mtu();
+  SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace space, NetworkNamespace::OfProcess(pod.head_pid));
+  // The link exists only as long as the pod's namespace, so the ID cannot have been reused.
+  SKIFF_ASSIGN_OR_RETURN(const Link outer, routing_.GetLink(PodLinkName(number)));
+  if (outer.mtu == mtu || space.id() != pod.namespace_id) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(Rtnetlink pod_routing, Rtnetlink::Open(space));
+  SKIFF_ASSIGN_OR_RETURN(const Link inner, pod_routing.GetLink(kPodInterface));
+  SKIFF_RETURN_IF_ERROR(pod_routing.SetUp(inner.index, mtu));
+  return routing_.SetUp(outer.index, mtu);
+}
+
+absl::Status PodLinks::UpdateMtu() {
+  MutexLock lock(&mutex_);
+  absl::Status result;
+  for (const auto& [uid, pod] : attached_) {
+    result.Update(IgnoreMissing(UpdateMtuOf(leases_.at(uid), pod)));  // The pod may have ended.
+  }
+  return result;
 }
 
 bool PodLinks::HasLease(const std::string& pod_uid) const {

@@ -33,6 +33,9 @@ class PodLinks final : public PodNetwork {
   // Also deletes pod links that have no lease.
   absl::Status Retain(const std::set<std::string>& pod_uids) override;
 
+  // Gives the links of the pods that this process has attached the node's current MTU.
+  absl::Status UpdateMtu();
+
   bool HasLease(const std::string& pod_uid) const;
   // The leased addresses, by pod UID.
   std::map<std::string, uint32_t> Addresses() const;
@@ -40,11 +43,18 @@ class PodLinks final : public PodNetwork {
   absl::Status Remove();
 
  private:
+  struct Attached {
+    int64_t head_pid = 0;
+    uint64_t namespace_id = 0;
+  };
+
   PodLinks(const NodeNamespace* node, Rtnetlink routing);
   absl::Status PassGate(const std::string& pod_uid, Rtnetlink* pod_routing);
   absl::StatusOr<uint32_t> Lease(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Release(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status EnsurePair(uint32_t number, const NetworkNamespace& pod, Rtnetlink* pod_routing)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status UpdateMtuOf(uint32_t number, const Attached& pod)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const NodeNamespace* const node_;
@@ -54,6 +64,7 @@ class PodLinks final : public PodNetwork {
   Rtnetlink routing_ ABSL_GUARDED_BY(mutex_);
   // Each pod's number in the subnet, by its UID.
   std::map<std::string, uint32_t> leases_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Attached> attached_ ABSL_GUARDED_BY(mutex_);  // By UID.
   uint32_t next_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

@@ -76,6 +76,15 @@ void Announcer::Remove(const std::string& key) {
   if (services_.erase(key) != 0) ScheduleElection();
 }
 
+void Announcer::CheckLinkAddress() {
+  if (socket_ == nullptr) return;
+  const auto addresses = node_->host_routing().Addresses();
+  const auto is_announced = [this](const LinkAddress& one) { return one.address == link_address_; };
+  if (!addresses.ok() || std::any_of(addresses->begin(), addresses->end(), is_announced)) return;
+  socket_.reset();
+  owned_.clear();
+}
+
 void Announcer::OnNode(const api::ObjectPtr& before, const api::ObjectPtr& now) {
   if (before != nullptr) node_names_.erase(HeartbeatIdOf(*before));
   if (now != nullptr) node_names_[HeartbeatIdOf(*now)] = now->meta().name();

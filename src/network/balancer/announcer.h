@@ -39,6 +39,8 @@ class Announcer {
 
   void Set(const std::string& key, AnnouncedService service);
   void Remove(const std::string& key);
+  // Chooses the link again if the host has lost the address that the heartbeats announce.
+  void CheckLinkAddress();
   bool empty() const { return services_.empty(); }
 
  private:

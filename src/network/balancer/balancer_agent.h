@@ -27,6 +27,10 @@ class BalancerAgent {
   // healthCheckNodePort.
   std::vector<PortRoute> Update(const std::string& key, const api::ObjectPtr& service,
                                 const std::vector<api::ObjectPtr>& slices);
+  // Call it after the host's addresses may have changed.
+  void OnHostChange() {
+    if (announcer_ != nullptr) announcer_->CheckLinkAddress();
+  }
 
  private:
   NodeNamespace* const node_;

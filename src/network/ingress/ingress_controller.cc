@@ -82,6 +82,11 @@ class IngressController::Reconciler {
     }
   }
 
+  void SetNodeAddress(std::string address) {
+    node_.address = std::move(address);
+    OnIngressChange();
+  }
+
   void OnIngressChange() {
     if (add_ons_ == nullptr) {
       if (ingresses_->objects().empty()) return;
@@ -215,7 +220,7 @@ class IngressController::Reconciler {
     if (!reported_.empty()) SyncAfter(repeat_events_at_ - Now(), &repeat_timer_);
   }
 
-  const IngressNode node_;
+  IngressNode node_;
   const client::Informer* const ingresses_;
   client::Client* const client_;
   UvExecutor* const loop_;
@@ -254,5 +259,9 @@ IngressController::IngressController(IngressNode node, client::Client* client, U
 }
 
 IngressController::~IngressController() = default;
+
+void IngressController::SetNodeAddress(std::string address) {
+  reconciler_->SetNodeAddress(std::move(address));
+}
 
 }  // namespace skiff::network::ingress

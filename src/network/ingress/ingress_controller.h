@@ -25,6 +25,9 @@ class IngressController {
   IngressController(IngressNode node, client::Client* client, UvExecutor* loop, Logger logger);
   ~IngressController();
 
+  // Call it after the node's InternalIP has changed.
+  void SetNodeAddress(std::string address);
+
  private:
   class Reconciler;
 

@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 
 #include <cerrno>
@@ -61,6 +62,11 @@ absl::Status NetworkNamespace::Unpin(const std::string& path) {
   return absl::OkStatus();
 }
 
+uint64_t NetworkNamespace::id() const {
+  struct stat file {};
+  return fstat(fd(), &file) == 0 ? file.st_ino : 0;
+}
+
 absl::Status NetworkNamespace::Run(absl::FunctionRef<absl::Status()> work) const {
   if (Rootless() && !InUserNamespace()) return RunInOwnedNetwork(fd(), work);
   SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace own, Current());
@@ -80,7 +86,8 @@ absl::StatusOr<NetlinkSocket> NetworkNamespace::OpenNetlink(int family) const {
   return socket;
 }
 
-absl::Status NetworkNamespace::SetSysctl(const std::string& name, const std::string& value) const {
+absl::Status NetworkNamespace::SetSysctl(const std::string& name, const std::string& value,
+                                         bool* changed) const {
   return Run([&] {
     const std::string path = "/proc/sys/net/" + name;
     char current[32];
@@ -91,6 +98,7 @@ absl::Status NetworkNamespace::SetSysctl(const std::string& name, const std::str
     if (!file.valid() || write(file.get(), value.data(), value.size()) < 0) {
       return ErrnoStatus(errno, absl::StrCat("write ", path));
     }
+    if (changed != nullptr) *changed = true;
     return absl::OkStatus();
   });
 }

@@ -29,10 +29,14 @@ class NetworkNamespace {
   absl::Status Run(absl::FunctionRef<absl::Status()> work) const;
   absl::StatusOr<NetlinkSocket> OpenNetlink(int family) const;
   // Writes a file below /proc/sys/net/, such as "ipv4/ip_forward", unless it has that value.
-  absl::Status SetSysctl(const std::string& name, const std::string& value) const;
+  // Sets `*changed`, if given, after a write.
+  absl::Status SetSysctl(const std::string& name, const std::string& value,
+                         bool* changed = nullptr) const;
   // A non-blocking socket of `type` (SOCK_STREAM or SOCK_DGRAM) that is bound but not listening.
   absl::StatusOr<UniqueFd> Bind(int type, uint32_t address, uint16_t port) const;
 
+  // The inode number, which no other namespace has while this one exists.
+  uint64_t id() const;
   int fd() const { return fd_.get(); }
 
  private:

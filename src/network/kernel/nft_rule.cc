@@ -262,6 +262,28 @@ NftRule& NftRule::Masquerade() {
   return Expression("masq", [&] { message_.PutBe32(NFTA_MASQ_FLAGS, 0); });
 }
 
+NftRule& NftRule::ClampTcpMss() {
+  constexpr uint32_t kFlagsOffset = 13;
+  constexpr uint8_t kSyn = 2;
+  constexpr uint8_t kMssOption = 2;  // Its value follows its kind and its length (RFC 9293, 3.2).
+  Protocol(IPPROTO_TCP).LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, kFlagsOffset, 1, kFirstRegister);
+  MaskRegister(kFirstRegister, BytesOf(kSyn)).Compare(BytesOf(kSyn), NftMatch::kIs);
+  Expression("rt", [&] {
+    message_.PutBe32(NFTA_RT_KEY, NFT_RT_TCPMSS).PutBe32(NFTA_RT_DREG, kFirstRegister);
+  });
+  Expression("byteorder", [&] {
+    message_.PutBe32(NFTA_BYTEORDER_SREG, kFirstRegister);
+    message_.PutBe32(NFTA_BYTEORDER_DREG, kFirstRegister);
+    message_.PutBe32(NFTA_BYTEORDER_OP, NFT_BYTEORDER_HTON);
+    message_.PutBe32(NFTA_BYTEORDER_LEN, 2).PutBe32(NFTA_BYTEORDER_SIZE, 2);
+  });
+  return Expression("exthdr", [&] {
+    message_.PutBe32(NFTA_EXTHDR_SREG, kFirstRegister).PutU8(NFTA_EXTHDR_TYPE, kMssOption);
+    message_.PutBe32(NFTA_EXTHDR_OFFSET, 2).PutBe32(NFTA_EXTHDR_LEN, 2);
+    message_.PutBe32(NFTA_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT);
+  });
+}
+
 NftRule& NftRule::NoTrack() {
   message_.Nest(NFTA_LIST_ELEM, [&] { message_.PutString(NFTA_EXPR_NAME, "notrack"); });
   return *this;

@@ -61,6 +61,9 @@ class NftRule {
   // update @MAP { KEY timeout SECONDS : ip daddr . th dport }
   NftRule& RememberDestination(const std::string& map, uint32_t timeout_seconds);
 
+  // tcp flags syn tcp option maxseg size set rt mtu. The kernel never raises the value.
+  NftRule& ClampTcpMss();
+
   NftRule& Dnat(uint32_t address);
   NftRule& Snat(uint32_t address);
   NftRule& Masquerade();

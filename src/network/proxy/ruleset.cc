@@ -158,8 +158,12 @@ void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBat
       out,
       NftRule().OutputInterface(host_link).InputInterface(kAnyHostLink).WasDnatted().Masquerade());
 
-  // Forwarding is on, but other machines reach only what is published. No pod may send VXLAN.
   batch->AddBaseChain("forward", "filter", NftHook::kForward, 0);
+  // A route may have a smaller MTU than pods, as that of a VPN does. With the route's MSS in the
+  // handshake, TCP does not depend on ICMP errors, which many networks drop.
+  batch->AddRule("forward", NftRule().InputInterface(host_link).ClampTcpMss());
+  batch->AddRule("forward", NftRule().OutputInterface(host_link).ClampTcpMss());
+  // Forwarding is on, but other machines reach only what is published. No pod may send VXLAN.
   batch->AddRule("forward", NftRule()
                                 .DestinationPort(IPPROTO_UDP, kVxlanPort)
                                 .Address(kDestination, {node.router(), 32})

@@ -80,6 +80,12 @@ void ServiceProxy::Rebuild() {
   ScheduleSync();
 }
 
+void ServiceProxy::Resync() {
+  for (const auto& [key, service] : services_.objects()) dirty_services_.insert(key);
+  for (const auto& [key, pod] : pods_.objects()) dirty_pods_.insert(key);
+  Rebuild();
+}
+
 bool ServiceProxy::AdmitDirectPeers(const std::set<Subnet>& pods) {
   if (tables_->SetDirectPeers(pods)) ScheduleSync();
   return tables_->DirectPeersProgrammed();

@@ -34,6 +34,8 @@ class ServiceProxy {
   void SetExtension(Extension extend) { extend_ = std::move(extend); }
   // Replaces the tables, after somebody else has changed them.
   void Rebuild();
+  // Computes all routes again, after the node's address has changed.
+  void Resync();
   // Has the host's table admit these directly routed pod subnets. Returns whether it does already;
   // otherwise `programmed` is called later.
   bool AdmitDirectPeers(const std::set<Subnet>& pods);

@@ -123,8 +123,8 @@ absl::Status Overlay::Sync() {
   // A packet that took a direct route too early would leave a masqueraded conntrack entry.
   waiting_ = !DirectPeersAdmitted(plan.peers);
   if (waiting_) return absl::OkStatus();
-  // Without the option, only an earlier process can have left direct routes.
-  if (node_->layout().direct_subnet || (rebuild_ && !node_->created())) {
+  // Without a subnet, only an earlier address or an earlier process can have left direct routes.
+  if (node_->layout().direct_subnet || direct_link_ != 0 || (rebuild_ && !node_->created())) {
     SKIFF_ASSIGN_OR_RETURN(direct_link_, SyncDirectRoutes(node_, plan.peers));
   }
   SKIFF_RETURN_IF_ERROR(Apply(plan.peers));
