@@ -78,6 +78,27 @@ uint32_t UnderlayAddressFor(const std::string& host) {
   return machine->LinkWith(address).ok() ? address : machine->MainAddress();
 }
 
+std::unique_ptr<network::AddressWatch> WatchServerAddress(const std::string& host, Logger logger) {
+  const uint32_t address = UnderlayAddressFor(host);
+  if (address == 0) return nullptr;
+  auto watch = network::AddressWatch::Start([address, logger, had = true]() mutable {
+    const bool has = network::MachineHasAddress(address);
+    if (std::exchange(had, has) == has) return true;
+    if (has) {
+      logger.Warning("the server's address %s is back", FormatIpv4(address));
+    } else {
+      logger.Error(
+          "this machine no longer has the server's address %s, so other machines cannot reach the "
+          "server or its pods there; restore the address, because a running server cannot move",
+          FormatIpv4(address));
+    }
+    return true;
+  });
+  if (watch.ok()) return *std::move(watch);
+  logger.Warning("cannot watch the server's address: %s", watch.status().message());
+  return nullptr;
+}
+
 Machine::Machine(MachineOptions options)
     : options_(std::move(options)),
       dns_({.domain = options_.network.domain}, options_.client, &network_loop_,
@@ -97,7 +118,11 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   SKIFF_RETURN_IF_ERROR(OpenRuntimes(index, *kubelet, &parts));
   kubelet->runtimes["linux"] = parts.containers.get();
   kubelet->runtimes["process"] = parts.processes.get();
+  kubelet->missing_features = parts.containers->MissingFeatures();
   if (rootless_ != nullptr) {
+    for (MissingFeature& one : rootless_->MissingFeatures()) {
+      kubelet->missing_features.push_back(std::move(one));
+    }
     kubelet->host_ip = RootlessHost::HostAddress();
     if (rootless_->network() == nullptr) return absl::OkStatus();
   }
@@ -141,6 +166,29 @@ absl::Status Machine::OpenRuntimes(int index, const node::NodeOptions& kubelet, 
   return absl::OkStatus();
 }
 
+// Chooses the subnet for direct routing, and publishes it with the underlay address.
+absl::Status Machine::DescribeUnderlay(network::NodeLayout* layout,
+                                       node::NodeOptions* kubelet) const {
+  kubelet->annotations[api::kUnderlayAddressAnnotation] =
+      layout->underlay == 0 ? "" : FormatIpv4(layout->underlay);
+  if (options_.direct_routing) {
+    SKIFF_RETURN_IF_ERROR(ChooseDirectSubnet(Logger(options_.sink, "network"), layout));
+  }
+  kubelet->annotations[api::kDirectRoutingAnnotation] =
+      layout->direct_subnet ? layout->direct_subnet->ToString() : "";
+  return absl::OkStatus();
+}
+
+absl::Status Machine::MoveTo(uint32_t underlay, node::NodeOptions* kubelet) {
+  network::NodeNetwork& node_network = *nodes_.at(0).network;
+  network::NodeLayout layout{.pods = node_network.node().layout().pods, .underlay = underlay};
+  SKIFF_RETURN_IF_ERROR(DescribeUnderlay(&layout, kubelet));
+  node_network.SetUnderlay(underlay, layout.direct_subnet);
+  kubelet->host_ip = FormatIpv4(layout.node_address());
+  RunOnLoop(&network_loop_, [&] { ingress_->SetNodeAddress(kubelet->host_ip); });
+  return absl::OkStatus();
+}
+
 absl::StatusOr<network::NodeLayout> Machine::Register(int index, node::NodeOptions* kubelet) {
   network::NodeLayout layout{.node_name = kubelet->name,
                              .state_dir = kubelet->state_dir,
@@ -162,14 +210,8 @@ absl::StatusOr<network::NodeLayout> Machine::Register(int index, node::NodeOptio
   if (configured.ok() && !previous) SKIFF_RETURN_IF_ERROR(CheckRangeIsFree(*configured));
 
   kubelet->labels[api::kPodNetworkLabel] = api::kPodNetworkLabelValue;
+  SKIFF_RETURN_IF_ERROR(DescribeUnderlay(&layout, kubelet));
   auto& annotations = kubelet->annotations;
-  annotations[api::kUnderlayAddressAnnotation] =
-      layout.underlay == 0 ? "" : FormatIpv4(layout.underlay);
-  if (options_.direct_routing) {
-    SKIFF_RETURN_IF_ERROR(ChooseDirectSubnet(Logger(options_.sink, "network"), &layout));
-  }
-  annotations[api::kDirectRoutingAnnotation] =
-      layout.direct_subnet ? layout.direct_subnet->ToString() : "";
   if (preferred) annotations[api::kPreferredPodCidrAnnotation] = preferred->ToString();
   corev1::Node node;
   node.mutable_metadata()->set_name(kubelet->name);

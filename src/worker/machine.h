@@ -12,6 +12,7 @@
 #include "api/cluster_network.h"
 #include "base/elastic_pool.h"
 #include "base/uv_executor.h"
+#include "network/address_watch.h"
 #include "network/dns/cluster_dns.h"
 #include "network/ingress/ingress_controller.h"
 #include "network/node_network.h"
@@ -43,6 +44,10 @@ struct MachineOptions {
 // it, 0 if it is a loopback address or empty, and otherwise the machine's main address.
 uint32_t UnderlayAddressFor(const std::string& host);
 
+// Logs when the machine loses or regains the address of a server that others reach at `host`.
+// Returns null if the server has no such address, or if it cannot be watched.
+std::unique_ptr<network::AddressWatch> WatchServerAddress(const std::string& host, Logger logger);
+
 class Machine {
  public:
   explicit Machine(MachineOptions options);
@@ -58,6 +63,10 @@ class Machine {
   // Instead of that: sends the traffic of the Service `kubernetes` to an API server elsewhere.
   void RouteApi(network::Backend server);
 
+  // Moves the network of a machine with one node to the address `underlay`, and updates the address
+  // and the annotations in `kubelet`, which AddNode has filled.
+  absl::Status MoveTo(uint32_t underlay, node::NodeOptions* kubelet);
+
   // Call after the kubelets have stopped and before their loop does. The networks stay in the
   // kernel, unless `remove` is set or they serve no pod. Idempotent.
   absl::Status Stop(bool remove);
@@ -70,6 +79,7 @@ class Machine {
     std::unique_ptr<network::NodeNetwork> network;
   };
   absl::StatusOr<network::NodeLayout> Register(int index, node::NodeOptions* kubelet);
+  absl::Status DescribeUnderlay(network::NodeLayout* layout, node::NodeOptions* kubelet) const;
   absl::Status OpenRuntimes(int index, const node::NodeOptions& kubelet, NodeParts* parts);
   absl::Status OpenNetwork(int index, const network::NodeLayout& layout, NodeParts* parts);
   absl::Status ServeDns(network::NodeNetwork* network);

@@ -89,8 +89,9 @@ void CertificateRenewer::RenewNow() {
 void CertificateRenewer::ScheduleAfter(const Enrollment& enrollment) {
   const absl::Duration period =
       std::min((enrollment.expires - enrollment.issued) / 2, kMaxRenewalPeriod);
-  pool_->loop()->PostAfter(period * (0.8 + pool_->loop()->rng().Unit() / 5),
-                           [this] { RenewNow(); });
+  // Certificates expire by the wall clock, which also runs while the machine is suspended.
+  const absl::Duration delay = period * (0.8 + pool_->loop()->rng().Unit() / 5);
+  pool_->loop()->PostByWallClock(pool_->loop()->clock().Now() + delay, [this] { RenewNow(); });
 }
 
 void CertificateRenewer::OnResponse(const absl::StatusOr<std::string>& body) {

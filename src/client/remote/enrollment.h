@@ -33,6 +33,10 @@ class CertificateRenewer {
   void RenewNow();
   void ScheduleAfter(const Enrollment& enrollment);
 
+  const EnrollRequest& request() const { return request_; }
+  // Later renewals name this address of the node.
+  void SetAddress(std::string address) { request_.address = std::move(address); }
+
  private:
   void OnResponse(const absl::StatusOr<std::string>& body);
 

@@ -69,9 +69,19 @@ void ServerPool::Start() { Probe(); }
 void ServerPool::Stop() {
   stopped_ = true;
   loop_->Cancel(timer_);
-  http_.Cancel(probe_);
-  for (const auto& [id, pending] : std::exchange(calls_, {})) http_.Cancel(pending.request);
-  http_.Stop();
+  http_->Cancel(probe_);
+  for (const auto& [id, pending] : std::exchange(calls_, {})) http_->Cancel(pending.request);
+  http_->Stop();
+}
+
+void ServerPool::Reconnect() {
+  if (stopped_) return;
+  healthy_ = false;
+  http_->Cancel(std::exchange(probe_, 0));
+  AbortAttempts(absl::UnavailableError("this machine's address has changed"));
+  http_ = std::make_unique<http::AsyncClient>();
+  backoff_ = absl::ZeroDuration();
+  Probe();
 }
 
 void ServerPool::Probe() {
@@ -89,7 +99,7 @@ void ServerPool::Probe() {
     const auto body = BodyOfResponse(std::move(response));
     body.ok() ? OnProbeSuccess(*body) : OnProbeFailure(body.status());
   };
-  probe_ = http_.Start(std::move(request), std::move(handlers));
+  probe_ = http_->Start(std::move(request), std::move(handlers));
 }
 
 void ServerPool::OnProbeSuccess(const std::string& body) {
@@ -164,7 +174,7 @@ ServerPool::CallId ServerPool::Send(Call call) {
 void ServerPool::Cancel(CallId id) {
   const auto found = calls_.find(id);
   if (found == calls_.end()) return;
-  http_.Cancel(found->second.request);
+  http_->Cancel(found->second.request);
   calls_.erase(found);
 }
 
@@ -186,7 +196,7 @@ void ServerPool::Dispatch(CallId id) {
     healthy_ = false;
     Probe();
   };
-  pending.request = http_.Start(std::move(request), std::move(handlers));
+  pending.request = http_->Start(std::move(request), std::move(handlers));
 }
 
 void ServerPool::OnAttemptFailure(CallId id, const absl::Status& why) {
@@ -199,7 +209,7 @@ void ServerPool::OnAttemptFailure(CallId id, const absl::Status& why) {
 
 void ServerPool::AbortAttempts(const absl::Status& why) {
   for (const CallId id : CallIds(/*sent=*/true)) {
-    http_.Cancel(calls_.at(id).request);
+    http_->Cancel(calls_.at(id).request);
     OnAttemptFailure(id, why);
   }
 }

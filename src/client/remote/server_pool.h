@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,8 @@ class ServerPool {
   void Start();
   // Drops every call without an answer.
   void Stop();
+  // Closes every connection and probes at once. Call it after the machine's address has changed.
+  void Reconnect();
 
   CallId Send(Call call);
   // An `on_done` that was already posted still runs.
@@ -88,7 +91,7 @@ class ServerPool {
   http::ClientTls tls_;
   const Logger logger_;
   const std::function<void()> on_change_;
-  http::AsyncClient http_;
+  std::unique_ptr<http::AsyncClient> http_ = std::make_unique<http::AsyncClient>();
   std::map<CallId, Pending> calls_;
   CallId next_id_ = 1;
   std::string current_;  // The server in use, or being probed.

@@ -4,6 +4,7 @@
 //   GET    /skiff/v1/ca       anyone                        the CA certificate in PEM
 //   POST   /skiff/v1/node     join token or node            EnrollRequest -> Enrollment
 //   DELETE /skiff/v1/node     node                          undoes a join that never became Ready
+//   DELETE /skiff/v1/address  node                          frees the Node's address; not Ready
 //   GET    /skiff/v1/servers  node                          ServerList; fails without a quorum
 //   GET    /skiff/v1/image    node or member                ?reference=R: {"id","config","layers"}
 //                                                           and with &layer=N that layer's tar
@@ -24,6 +25,7 @@ namespace skiff::client {
 inline constexpr char kWorkerRoutes[] = "/skiff/v1/";
 inline constexpr char kCaRoute[] = "/skiff/v1/ca";
 inline constexpr char kNodeRoute[] = "/skiff/v1/node";
+inline constexpr char kAddressRoute[] = "/skiff/v1/address";
 inline constexpr char kServersRoute[] = "/skiff/v1/servers";
 inline constexpr char kImageRoute[] = "/skiff/v1/image";
 

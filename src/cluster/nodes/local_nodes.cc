@@ -102,6 +102,10 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
       return added;
     }
   }
+  if (out->options_.worker_name.empty()) {
+    out->address_watch_ =
+        worker::WatchServerAddress(out->options_.reached_at, Logger(out->sink_, "network"));
+  }
   return out;
 }
 
@@ -127,6 +131,8 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.cluster_domain = options_.network.domain;
   node.shares_machine = options_.count > 1;
   node.eviction_thresholds = eviction_thresholds_;
+  node.strict = options_.strict;
+  node.limitation_log = options_.limitation_log;
   if (!IsReal(options_.runtime)) node.pod_cidr = SimulatedSubnet(index);
   return node;
 }
@@ -152,6 +158,7 @@ absl::Status LocalNodes::Add(int index) {
   } else {
     one.simulated_network = std::make_unique<network::SimulatedNetwork>(node.pod_cidr);
   }
+  if (!options_.worker_name.empty()) worker_options_ = node;
   StartNode(&one, std::move(node));
   return absl::OkStatus();
 }
@@ -221,6 +228,7 @@ void LocalNodes::HaltAll() {
 
 absl::Status LocalNodes::Stop(bool remove_pods) {
   if (std::exchange(stopped_, true)) return absl::OkStatus();
+  address_watch_.reset();
   absl::Status result;
   // In virtual time nothing would come to an end; simulated pods go with their runtime.
   const bool end_pods = remove_pods && loop_->uv() != nullptr;
@@ -245,6 +253,26 @@ absl::StatusOr<std::vector<UniqueFd>> LocalNodes::BindApi() {
 
 void LocalNodes::RouteApi(uint32_t address, uint16_t port) {
   if (machine_ != nullptr) machine_->RouteApi({address, port});
+}
+
+void LocalNodes::SuspendWorker() { nodes_.at(0).client->Cut(true); }
+
+absl::Status LocalNodes::MoveWorker(const std::string& address,
+                                    const std::map<std::string, std::string>& annotations) {
+  worker_options_.host_ip = address;
+  for (const auto& [key, value] : annotations) worker_options_.annotations[key] = value;
+  if (machine_ != nullptr) {
+    SKIFF_RETURN_IF_ERROR(machine_->MoveTo(worker::UnderlayAddressFor(address), &worker_options_));
+  }
+  One& one = nodes_.at(0);
+  SKIFF_RETURN_IF_ERROR(one.node->Stop(/*remove_pods=*/false));
+  {
+    MutexLock lock(&mutex_);
+    old_nodes_.emplace_back().node = std::move(one.node);
+  }
+  one.client->Cut(false);
+  StartNode(&one, worker_options_);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<LocalNodes::One*> LocalNodes::Named(const std::string& name) {

@@ -25,6 +25,10 @@
 #include "runtime/image/image_store.h"
 #include "skiff/cluster.h"
 
+namespace skiff::network {
+class AddressWatch;
+}  // namespace skiff::network
+
 namespace skiff::worker {
 class Machine;
 }  // namespace skiff::worker
@@ -52,6 +56,8 @@ struct LocalNodesOptions {
   std::string devices_file;
   bool direct_routing = false;
   std::string eviction_hard;
+  bool strict = false;
+  node::LimitationLog* limitation_log = nullptr;  // Optional; outlives the nodes.
   std::map<std::string, std::string> process_env;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
   api::ClusterNetwork network;
@@ -80,6 +86,12 @@ class LocalNodes final : public client::NodeDirectory {
   absl::StatusOr<std::vector<UniqueFd>> BindApi();
   // On a worker instead: sends that traffic to an API server on another machine.
   void RouteApi(uint32_t address, uint16_t port);
+  // On a worker: cuts the node agent off from the API until MoveWorker. Its pods keep running.
+  void SuspendWorker();
+  // On a worker: moves the network to `address`, and replaces the node agent with one that has that
+  // address and these further annotations. The new agent adopts the running pods. Blocks.
+  absl::Status MoveWorker(const std::string& address,
+                          const std::map<std::string, std::string>& annotations);
 
   // Faults, of nodes with simulated pods. kNotFound: no such node; kFailedPrecondition: it is dead,
   // or alive already.
@@ -159,7 +171,9 @@ class LocalNodes final : public client::NodeDirectory {
   std::unique_ptr<Loop> loop_;  // One for all of them: what blocks is on the pool.
   mutable Mutex mutex_;         // Of `node` in each: others ask for them.
   std::vector<One> nodes_;
-  std::unique_ptr<worker::Machine> machine_;  // Null: the pods are simulated.
+  std::unique_ptr<worker::Machine> machine_;              // Null: the pods are simulated.
+  node::NodeOptions worker_options_;                      // On a worker: those of its node agent.
+  std::unique_ptr<network::AddressWatch> address_watch_;  // On a server that has an address.
   bool stopped_ = false;
 };
 

@@ -9,6 +9,7 @@
 #include "apiserver/auth/node_identity.h"
 #include "base/public_key.h"
 #include "base/status.h"
+#include "cluster/workers/node_address.h"
 
 namespace skiff::cluster {
 namespace {
@@ -73,14 +74,8 @@ absl::StatusOr<api::MessagePtr> PlanNode(const store::Snapshot& state,
         "the node name \"", request.name, "\" is in use by another machine: choose another with ",
         "--name, or run `kubectl delete node ", request.name, "` if that machine is gone"));
   }
-  std::string holder;
-  state.Scan(store::Prefix(nodes), "", [&](absl::string_view, const api::ObjectPtr& node) {
-    if (node != existing && apiserver::InternalIpOf(node->As<corev1::Node>()) == request.address) {
-      holder = node->meta().name();
-    }
-    return holder.empty();
-  });
-  if (!holder.empty()) {
+  if (const api::ObjectPtr other = HolderOfAddress(state, request.address, request.name)) {
+    const std::string& holder = other->meta().name();
     return absl::AlreadyExistsError(
         absl::StrCat("the address ", request.address, " is in use by node \"", holder,
                      "\": choose another with ", "--node-ip, or run `kubectl delete node ", holder,

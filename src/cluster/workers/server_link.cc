@@ -110,29 +110,58 @@ void ServerLink::OnServer(std::function<void(const std::string& address)> listen
   });
 }
 
-absl::Status ServerLink::Withdraw() {
+absl::StatusOr<std::string> ServerLink::Call(const char* method, const char* target,
+                                             std::string json) {
   Notification done;
-  absl::Status status;
+  absl::StatusOr<std::string> response;
   loop_.Post([&] {
     client::ServerPool::Call call;
-    call.method = "DELETE";
-    call.target = client::kNodeRoute;
-    call.on_done = [&](const absl::StatusOr<std::string>& body) {
-      status = body.status();
+    call.method = method;
+    call.target = target;
+    if (!json.empty()) call.headers = {{"Content-Type", "application/json"}};
+    call.body = std::move(json);
+    call.on_done = [&](absl::StatusOr<std::string> body) {
+      response = std::move(body);
       done.Notify();
     };
     pool_.Send(std::move(call));
   });
   done.WaitForNotification();
-  return status;
+  return response;
+}
+
+absl::Status ServerLink::Withdraw() { return Call("DELETE", client::kNodeRoute).status(); }
+
+void ServerLink::Reconnect() {
+  RunOnLoop(&loop_, [this] { pool_.Reconnect(); });
+}
+
+absl::Status ServerLink::ClaimAddress(const std::string& address) {
+  client::EnrollRequest request;
+  RunOnLoop(&loop_, [&] { request = renewer_.request(); });
+  request.address = address;
+  request.now = loop_.clock().Now();
+  SKIFF_ASSIGN_OR_RETURN(const std::string body,
+                         Call("POST", client::kNodeRoute, client::ToJson(request)));
+  SKIFF_ASSIGN_OR_RETURN(const client::Enrollment enrollment, client::ParseEnrollment(body));
+  RunOnLoop(&loop_, [&] {
+    renewer_.SetAddress(address);
+    identity_.node_ip = address;
+    OnRenewal(enrollment);
+  });
+  return absl::OkStatus();
+}
+
+absl::Status ServerLink::ReleaseAddress() { return Call("DELETE", client::kAddressRoute).status(); }
+
+void ServerLink::CloseKubelet() {
+  std::unique_ptr<streaming::KubeletServer> kubelet;
+  RunOnLoop(&loop_, [&] { kubelet = std::move(kubelet_); });
 }
 
 void ServerLink::Close() {
-  std::unique_ptr<streaming::KubeletServer> kubelet;
-  RunOnLoop(&loop_, [&] {
-    on_server_ = nullptr;
-    kubelet = std::move(kubelet_);
-  });
+  RunOnLoop(&loop_, [this] { on_server_ = nullptr; });
+  CloseKubelet();
 }
 
 void ServerLink::Stop() {

@@ -43,6 +43,16 @@ class ServerLink {
   // Asks the server to delete a Node that has never reported its status.
   absl::Status Withdraw();
 
+  // Opens new connections, after the machine's address has changed.
+  void Reconnect();
+  // Renews the certificates for `address`, and stores it as the node's. kAlreadyExists: another
+  // Node has it; the server has then released this Node's old address.
+  absl::Status ClaimAddress(const std::string& address);
+  // Asks the server to remove the address from the Node and to mark it as not Ready.
+  absl::Status ReleaseAddress();
+
+  // Closes the kubelet server. ServeKubelet may be called again.
+  void CloseKubelet();
   // Closes the kubelet server and drops the listener.
   void Close();
   // Nothing is posted to the loops of the client's callers afterwards. Idempotent.
@@ -52,6 +62,7 @@ class ServerLink {
   void OnPoolChange();
   void OnRenewal(const absl::StatusOr<client::Enrollment>& enrollment);
   void Save();
+  absl::StatusOr<std::string> Call(const char* method, const char* target, std::string json = "");
 
   WorkerDirectory* const directory_;
   const Logger logger_;

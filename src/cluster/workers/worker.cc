@@ -14,6 +14,7 @@
 #include "client/remote/join_token.h"
 #include "cluster/log_sink.h"
 #include "cluster/nodes/local_nodes.h"
+#include "cluster/workers/address_follower.h"
 #include "cluster/workers/cluster_nodes.h"
 #include "cluster/workers/node_enrollment.h"
 #include "cluster/workers/node_readiness.h"
@@ -26,6 +27,9 @@ namespace cluster {
 namespace {
 
 constexpr int kWorkerPoolThreads = 4;
+// Longer than the node controller needs to notice that the address's previous holder is silent.
+constexpr absl::Duration kAddressPatience = absl::Seconds(70);
+constexpr absl::Duration kAddressRetry = absl::Seconds(1);
 
 absl::Status CheckWorkerOptions(const WorkerOptions& options) {
   if (options.data_dir.empty()) {
@@ -103,6 +107,7 @@ class JoinedWorker final : public Worker {
   absl::Status Close(bool stop_pods) override {
     MutexLock lock(&mutex_);
     absl::Status result;
+    if (follower_ != nullptr) follower_->Stop();
     if (link_ != nullptr) link_->Close();
     if (nodes_ != nullptr) result = nodes_->Stop(stop_pods);
     if (link_ != nullptr) link_->Stop();
@@ -114,7 +119,7 @@ class JoinedWorker final : public Worker {
   }
 
   std::string name() const override { return identity_.name; }
-  std::string node_ip() const override { return identity_.node_ip; }
+  std::string node_ip() const override { return follower_->address(); }
 
  private:
   absl::Status Connect() {
@@ -132,9 +137,28 @@ class JoinedWorker final : public Worker {
     if (joins) SKIFF_RETURN_IF_ERROR(Join(request));
     link_ = std::make_unique<ServerLink>(directory_.get(), identity_, std::move(request),
                                          Logger(sink_, "worker"));
-    SKIFF_RETURN_IF_ERROR(link_->Start(/*renew=*/!joins));
+    absl::Status started = link_->Start(/*renew=*/!joins);
+    if (absl::IsAlreadyExists(started) && !UserChangedAddress()) started = AwaitAddress(started);
+    SKIFF_RETURN_IF_ERROR(started);
     identity_ = link_->identity();
     return absl::OkStatus();
+  }
+
+  bool UserChangedAddress() const {
+    const std::string& stored = directory_->identity()->node_ip;
+    return stored != identity_.node_ip && IsLocalIp(stored);
+  }
+
+  // Another Node still has this machine's address, as after two machines have swapped theirs.
+  absl::Status AwaitAddress(absl::Status refusal) {
+    Logger(sink_, "worker")
+        .Warning("waiting for the Node that had the address %s to release it", identity_.node_ip);
+    const absl::Duration until = clock_.Monotonic() + kAddressPatience;
+    while (clock_.Monotonic() < until) {
+      http::Cancellation().Sleep(kAddressRetry);
+      if (link_->ClaimAddress(identity_.node_ip).ok()) return absl::OkStatus();
+    }
+    return refusal;
   }
 
   absl::Status Join(client::EnrollRequest request) {
@@ -165,6 +189,7 @@ class JoinedWorker final : public Worker {
     node.devices_file = options_.devices;
     node.direct_routing = options_.direct_routing;
     node.eviction_hard = options_.eviction_hard;
+    node.strict = options_.strict;
     node.cluster_images = [this](const ImageReference& image, runtime::ImageStore* store,
                                  http::Cancellation* cancellation) {
       return FetchImageFromServers(link_->image_servers(), image, store, cancellation);
@@ -178,8 +203,11 @@ class JoinedWorker final : public Worker {
                                                      sink_, &metrics_));
     SKIFF_RETURN_IF_ERROR(link_->ServeKubelet(std::move(kubelet_socket_.socket), nodes_.get()));
     link_->OnServer([this](const std::string& address) { RouteApiTo(address); });
-    return AwaitNodeReady(link_->client(), nodes_->loop(), identity_.name, kubelet,
-                          [this] { return link_->offline(); });
+    SKIFF_RETURN_IF_ERROR(AwaitNodeReady(link_->client(), nodes_->loop(), identity_.name, kubelet,
+                                         [this] { return link_->offline(); }));
+    follower_ = std::make_unique<AddressFollower>(
+        link_.get(), nodes_.get(), /*fixed=*/!options_.node_ip.empty(), Logger(sink_, "worker"));
+    return follower_->Start();
   }
 
   // Pods reach the Service `kubernetes` at the server that the worker itself uses.
@@ -204,6 +232,7 @@ class JoinedWorker final : public Worker {
   std::unique_ptr<ThreadLoops> loops_;
   std::unique_ptr<ServerLink> link_;
   std::unique_ptr<LocalNodes> nodes_;
+  std::unique_ptr<AddressFollower> follower_;  // Set once Start has succeeded; outlives Close.
 };
 
 }  // namespace

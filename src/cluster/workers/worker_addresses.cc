@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "client/remote/worker_protocol.h"
+#include "network/address_watch.h"
 
 namespace skiff::cluster {
 namespace {
@@ -81,7 +82,8 @@ bool IsLocalIp(const std::string& ip) {
   name.sin_family = AF_INET;
   const UniqueFd probe(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   return inet_pton(AF_INET, ip.c_str(), &name.sin_addr) == 1 &&
-         bind(probe.get(), reinterpret_cast<sockaddr*>(&name), sizeof name) == 0;
+         bind(probe.get(), reinterpret_cast<sockaddr*>(&name), sizeof name) == 0 &&
+         network::MachineHasAddress(ntohl(name.sin_addr.s_addr));
 }
 
 std::string ShortHostName() {

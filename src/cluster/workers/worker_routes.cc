@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "client/remote/join_token.h"
 #include "cluster/workers/cluster_nodes.h"
+#include "cluster/workers/node_address.h"
 #include "cluster/workers/node_enrollment.h"
 #include "cluster/workers/server_leases.h"
 #include "http/client.h"
@@ -43,6 +44,8 @@ absl::Status WorkerRoutes::Route(const ExchangePtr& exchange, Executor* loop) {
   if (method == "POST" && path == client::kNodeRoute) return Enroll(exchange, loop);
   SKIFF_ASSIGN_OR_RETURN(const apiserver::NodeIdentity node, AuthenticateNode(*exchange));
   if (method == "DELETE" && path == client::kNodeRoute) return Withdraw(exchange, loop, node.name);
+  if (method == "DELETE" && path == client::kAddressRoute)
+    return Release(exchange, loop, node.name);
   if (method == "GET" && path == client::kServersRoute) {
     ListServers(exchange, loop);
     return absl::OkStatus();
@@ -92,19 +95,55 @@ absl::Status WorkerRoutes::Enroll(const ExchangePtr& exchange, Executor* loop) {
   SKIFF_ASSIGN_OR_RETURN(const std::string key_id, NodeKeyId(request.public_key_pem));
   SKIFF_RETURN_IF_ERROR(AuthorizeEnrollment(*exchange, request, key_id, now));
   SKIFF_RETURN_IF_ERROR(CheckEnrollRequest(request));
-  SKIFF_ASSIGN_OR_RETURN(api::MessagePtr node,
-                         PlanNode(*options_.plane->server().snapshot(), request, key_id));
+  absl::StatusOr<api::MessagePtr> node =
+      PlanNode(*options_.plane->server().snapshot(), request, key_id);
+  const api::ObjectPtr own = FindNode(request.name);
+  if (own == nullptr || apiserver::KeyIdOf(*own) != key_id) SKIFF_RETURN_IF_ERROR(node.status());
   SKIFF_ASSIGN_OR_RETURN(const TlsIdentity kubelet_ca, KubeletAuthority(options_.api_authority));
   SKIFF_ASSIGN_OR_RETURN(client::Enrollment enrollment,
                          IssueNodeCertificates(options_.api_authority, kubelet_ca, request, now));
   enrollment.settings = options_.settings;
-  if (node == nullptr) {
+  if (!node.ok()) return ResolveAddressConflict(exchange, loop, request, enrollment, node.status());
+  if (*node == nullptr) {
     apiserver::http::SendJson(*exchange, 200, client::ToJson(enrollment));
   } else {
     // Of two machines that join under one name at once, the store lets one create the Node.
-    CommitThenSend(client::Write::Create(std::move(node)), exchange, loop,
+    CommitThenSend(client::Write::Create(*std::move(node)), exchange, loop,
                    client::ToJson(enrollment));
   }
+  return absl::OkStatus();
+}
+
+absl::Status WorkerRoutes::ResolveAddressConflict(const ExchangePtr& exchange, Executor* loop,
+                                                  const client::EnrollRequest& request,
+                                                  const client::Enrollment& enrollment,
+                                                  absl::Status refusal) {
+  const absl::Time now = loop->clock().Now();
+  const api::ObjectPtr holder =
+      HolderOfAddress(*options_.plane->server().snapshot(), request.address, request.name);
+  const api::ObjectPtr own = FindNode(request.name);
+  if (holder == nullptr || own == nullptr) return refusal;
+  // The connection proves that this machine has the address, and the holder does not contest it.
+  if (IsSilentWorker(*holder) && exchange->client_address() == request.address) {
+    const std::string why =
+        absl::StrCat("The address ", request.address, " now belongs to node ", request.name);
+    CommitThenSend(ReleaseAddress(*holder, why, now), exchange, loop, client::ToJson(enrollment));
+    return absl::OkStatus();
+  }
+  // The holder may be waiting for this node's old address in turn.
+  if (apiserver::InternalIpOf(own->As<corev1::Node>()).empty()) return refusal;
+  const std::string why = absl::StrCat("The machine's new address ", request.address,
+                                       " is in use by node ", holder->meta().name());
+  CommitThenSend(ReleaseAddress(*own, why, now), exchange, loop, std::move(refusal));
+  return absl::OkStatus();
+}
+
+absl::Status WorkerRoutes::Release(const ExchangePtr& exchange, Executor* loop,
+                                   const std::string& name) {
+  const api::ObjectPtr node = FindNode(name);
+  if (node == nullptr) return absl::NotFoundError(absl::StrCat("node ", name, " does not exist"));
+  const std::string why = "The machine no longer has the node's address; see the worker's log";
+  CommitThenSend(ReleaseAddress(*node, why, loop->clock().Now()), exchange, loop, "{}");
   return absl::OkStatus();
 }
 
@@ -122,14 +161,15 @@ absl::Status WorkerRoutes::Withdraw(const ExchangePtr& exchange, Executor* loop,
 }
 
 void WorkerRoutes::CommitThenSend(client::Write write, const ExchangePtr& exchange, Executor* loop,
-                                  std::string json) {
+                                  absl::StatusOr<std::string> json) {
   std::vector<client::Write> writes;
   writes.push_back(std::move(write));
   options_.plane->server().Commit(
       client::By("kubelet", std::move(writes)), loop,
       [exchange, json = std::move(json)](const absl::StatusOr<client::WriteResult>& result) {
+        if (!json.ok()) return apiserver::http::SendError(*exchange, json.status());
         if (!result.ok()) return apiserver::http::SendError(*exchange, result.status());
-        apiserver::http::SendJson(*exchange, 200, json);
+        apiserver::http::SendJson(*exchange, 200, *json);
       });
 }
 

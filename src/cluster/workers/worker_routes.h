@@ -39,6 +39,11 @@ class WorkerRoutes {
   absl::Status Route(const ExchangePtr& exchange, Executor* loop);
   absl::Status Enroll(const ExchangePtr& exchange, Executor* loop);
   absl::Status Withdraw(const ExchangePtr& exchange, Executor* loop, const std::string& name);
+  absl::Status Release(const ExchangePtr& exchange, Executor* loop, const std::string& name);
+  // Handles a renewal that PlanNode has refused with `refusal`.
+  absl::Status ResolveAddressConflict(const ExchangePtr& exchange, Executor* loop,
+                                      const client::EnrollRequest& request,
+                                      const client::Enrollment& enrollment, absl::Status refusal);
   void ListServers(const ExchangePtr& exchange, Executor* loop);
 
   absl::StatusOr<apiserver::NodeIdentity> AuthenticateNode(const http::Exchange& exchange) const;
@@ -46,9 +51,9 @@ class WorkerRoutes {
                                    const client::EnrollRequest& request, const std::string& key_id,
                                    absl::Time now) const;
   api::ObjectPtr FindNode(const std::string& name) const;
-  // Answers with `json` once the write is done.
+  // Answers with `json`, or with its error, once the write is done.
   void CommitThenSend(client::Write write, const ExchangePtr& exchange, Executor* loop,
-                      std::string json);
+                      absl::StatusOr<std::string> json);
 
   const WorkerRoutesOptions options_;
   const std::string instance_;
