@@ -17,9 +17,9 @@ import sys
 import tempfile
 import threading
 
-from dev_cluster import DevCluster
+from support import eventually, skip
+from support.dev_cluster import DevCluster
 
-SKIPPED = 77  # CTest's SKIP_RETURN_CODE
 VERSION = "gauges.test/v1"
 RESOURCES = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": VERSION, "resources": [
     {"name": "gauges", "singularName": "gauge", "namespaced": True, "kind": "Gauge",
@@ -94,8 +94,7 @@ def registration(port, authority):
 def main():
     kubectl = shutil.which(os.environ.get("KUBECTL", "kubectl"))
     if kubectl is None:
-        print("SKIPPED: there is no kubectl (Debian's is in the package kubernetes-client)")
-        return SKIPPED
+        skip("needs kubectl")
     with tempfile.TemporaryDirectory(prefix="skiff-aggregation-") as directory, \
             DevCluster(directory, nodes=0) as cluster:
         environment = {"PATH": os.environ["PATH"], "HOME": directory,
@@ -106,10 +105,9 @@ def main():
                                   stdout=subprocess.PIPE, check=True)
             return done.stdout
 
-        trust = ""
-        while not trust:  # The server makes it when it has started.
-            trust = run("get", "configmap", "-n", "kube-system", "-o", "json", "--ignore-not-found",
-                        "extension-apiserver-authentication")
+        # The server makes it when it has started.
+        trust = eventually(lambda: run("get", "configmap", "-n", "kube-system", "-o", "json",
+                                       "--ignore-not-found", "extension-apiserver-authentication"))
         trust = json.loads(trust)["data"]
         assert json.loads(trust["requestheader-username-headers"]) == ["X-Remote-User"], trust
         server, authority = serve(directory, trust["requestheader-client-ca-file"])

@@ -25,8 +25,7 @@ import tempfile
 import urllib.parse
 
 import yaml
-
-from dev_cluster import DevCluster
+from support.dev_cluster import DevCluster
 
 FOLDER = pathlib.Path(__file__).resolve().parent.parent / "golden" / "answers"
 WRITES = ["creates", "updates", "statuses"]

@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 import transcript
-from dev_cluster import DevCluster
+from support.dev_cluster import DevCluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 FOLDER = HERE.parent / "golden" / "api"

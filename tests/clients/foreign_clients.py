@@ -13,7 +13,8 @@ import subprocess
 import sys
 import tempfile
 
-from dev_cluster import SKIFF, DevCluster
+from support import SKIFF, report_skip
+from support.dev_cluster import DevCluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 JAVA = 'java -cp "$(cat classpath)" '
@@ -36,8 +37,7 @@ def fetches(name, command, directory):
     said = subprocess.run(command, shell=True, cwd=directory, capture_output=True, text=True,
                           check=False)
     if said.returncode != 0:
-        print(f"SKIPPED: nothing shows that the client `{name}` works with Skiff: {command}: "
-              f"{(said.stdout + said.stderr).strip()[-500:]}", flush=True)
+        report_skip(f"the client {name}: {command}: {(said.stdout + said.stderr).strip()[-500:]}")
     return said.returncode == 0
 
 
@@ -54,7 +54,7 @@ def run_program(name, kept):
     with tempfile.TemporaryDirectory(prefix="skiff-foreign-") as place:
         with DevCluster(place) as cluster:
             environment = {**os.environ, "KUBECONFIG": cluster.kubeconfig,
-                           "SKIFF_BINARY": os.path.abspath(SKIFF)}
+                           "SKIFF_BINARY": SKIFF}
             return subprocess.run(run, shell=True, cwd=directory, env=environment,
                                   check=False).returncode == 0
 

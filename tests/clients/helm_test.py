@@ -1,50 +1,21 @@
 """Helm against `skiff dev`: the life of a release of chart/, which has a definition of a custom
 resource, hooks and a test.
 
-    python3 helm_test.py [DIR]
-    python3 helm_test.py DIR --fetch      only installs Helm
-
-HELM is the program, if it is not the one in the PATH. Without either, that of conda-forge is
-installed in DIR, once; where that is out of reach, the test is skipped.
+HELM is the program, if it is not the one in the PATH. fetch.sh installs Helm and kubectl.
 """
 
 import json
 import os
 import pathlib
-import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-from dev_cluster import DevCluster
+from support import require
+from support.dev_cluster import DevCluster
 
-SKIPPED = 77  # CTest's SKIP_RETURN_CODE
 HERE = pathlib.Path(__file__).resolve().parent
-
-
-def find_helm(directory):
-    """The program, or why there is none to be tested."""
-    if shutil.which("kubectl") is None:
-        return None, "there is no kubectl in the PATH, which looks at what Helm made"
-    found = shutil.which(os.environ.get("HELM", "helm"))
-    if found is not None or directory is None:
-        return found, "there is no helm in the PATH"
-    helm = pathlib.Path(directory, "bin", "helm").resolve()
-    if not helm.exists():
-        command = ["micromamba", "create", "--yes", "--quiet", "--prefix", directory, "--channel",
-                   "conda-forge", "kubernetes-helm"]
-        if shutil.which(command[0]) is None:
-            return None, "there is no helm in the PATH, and no micromamba to install it"
-        said = subprocess.run(command, capture_output=True, text=True, check=False)
-        if said.returncode != 0:
-            return None, f"{' '.join(command)}: {(said.stdout + said.stderr).strip()[-300:]}"
-    return str(helm), None
-
-
-HELM, WHY_NOT = find_helm(sys.argv.pop(1) if len(sys.argv) > 1 else None)
-if sys.argv[1:] == ["--fetch"]:
-    sys.exit(WHY_NOT if HELM is None else 0)
+HELM = os.environ.get("HELM", "helm")
 
 
 class Releases(unittest.TestCase):
@@ -114,7 +85,5 @@ class Releases(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if HELM is None:
-        print(f"SKIPPED: nothing shows that Helm works with Skiff: {WHY_NOT}")
-        sys.exit(SKIPPED)
+    require(HELM, "kubectl")
     unittest.main()

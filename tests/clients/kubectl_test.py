@@ -18,9 +18,9 @@ import sys
 import tempfile
 
 import transcript
-from dev_cluster import DevCluster
+from support import skip
+from support.dev_cluster import DevCluster
 
-SKIPPED = 77  # CTest's SKIP_RETURN_CODE
 HERE = pathlib.Path(__file__).resolve().parent
 
 
@@ -35,9 +35,7 @@ def client_version(kubectl):
 def main(arguments):
     kubectl = shutil.which(os.environ.get("KUBECTL", "kubectl"))
     if kubectl is None:
-        print("SKIPPED: there is no kubectl (Debian's is in the package kubernetes-client), so "
-              "nothing shows that it works with Skiff")
-        return SKIPPED
+        skip("needs kubectl")
     version = client_version(kubectl)
     print("kubectl {}.{}".format(*version))
     with tempfile.TemporaryDirectory(prefix="skiff-kubectl-") as directory:

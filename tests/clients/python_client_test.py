@@ -15,9 +15,9 @@ import sys
 import tempfile
 import unittest
 
-from dev_cluster import DevCluster
+from support import skip
+from support.dev_cluster import DevCluster
 
-SKIPPED = 77  # CTest's SKIP_RETURN_CODE
 PATIENCE_S = 60
 MERGE = "application/merge-patch+json"
 JSON = "application/json-patch+json"
@@ -33,9 +33,8 @@ def run_with_newest(directory, arguments):
                         [python, "-m", "pip", "install", "--quiet", "kubernetes"]):
             said = subprocess.run(command, capture_output=True, text=True, check=False)
             if said.returncode != 0:
-                print("SKIPPED: nothing shows that the newest Python client works with Skiff: "
-                      f"{' '.join(command)}: {(said.stdout + said.stderr).strip()[-300:]}")
-                sys.exit(SKIPPED)
+                skip(f"cannot install the newest Python client: {' '.join(command)}: "
+                     f"{(said.stdout + said.stderr).strip()[-300:]}")
         done.touch()
     if arguments == ["--fetch"]:
         sys.exit(0)
@@ -51,9 +50,7 @@ try:
     from kubernetes.leaderelection import electionconfig, leaderelection
     from kubernetes.leaderelection.resourcelock.configmaplock import ConfigMapLock
 except ImportError as missing:
-    print(f"SKIPPED: nothing shows that the Python client works with Skiff: {missing} (Debian has "
-          "it in python3-kubernetes)")
-    sys.exit(SKIPPED)
+    skip(f"needs python3-kubernetes: {missing}")
 
 
 def pod_spec(**more):
@@ -258,14 +255,16 @@ class Dynamic(unittest.TestCase):
         def apply(value, **how):
             body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "applied"},
                     "data": {"x": value}}
-            return maps.server_side_apply(body=body, namespace="default", **how).data.x
+            how.update(name="applied", namespace="default")
+            try:
+                return maps.server_side_apply(body=body, **how).data.x
+            except dynamic.exceptions.DynamicApiError as error:
+                if error.status != 0:
+                    raise
+            # No request was sent: Debian's client needs the body of an apply as text.
+            return maps.server_side_apply(body=json.dumps(body), **how).data.x
 
-        try:
-            self.assertEqual(apply("1", field_manager="anna"), "1")
-        except dynamic.exceptions.DynamicApiError as error:
-            if error.status == 0:  # It did not come to a request.
-                self.skipTest("this client is too old to send an apply")
-            raise
+        self.assertEqual(apply("1", field_manager="anna"), "1")
         with self.assertRaises(dynamic.exceptions.ConflictError) as conflict:
             apply("2", field_manager="bert")
         self.assertIn("anna", str(conflict.exception))

@@ -14,7 +14,8 @@ if(NOT SKIFF_SANITIZE)
   skiff_client_test(baseline_test /usr/bin/python3 baseline_test.py)
   skiff_client_test(answers_test /usr/bin/python3 answers_test.py)
   skiff_client_test(aggregation_test /usr/bin/python3 aggregation_test.py)
-  skiff_client_test(helm_test /usr/bin/python3 helm_test.py ${CMAKE_BINARY_DIR}/helm)
+  skiff_client_test(helm_test /usr/bin/python3 helm_test.py)
+  skiff_client_test(fetch_programs_test /usr/bin/python3 fetch_programs_test.py)
   skiff_client_test(python_client_test /usr/bin/python3 python_client_test.py)
   # Whichever Python has a pip.
   skiff_client_test(newest_python_client_test python3 python_client_test.py
@@ -25,4 +26,5 @@ endif()
 # suite: `ninja foreign_clients` runs them all.
 add_custom_target(foreign_clients DEPENDS skiff USES_TERMINAL
   COMMAND ${CMAKE_COMMAND} -E env SKIFF_BINARY=$<TARGET_FILE:skiff>
+    PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}
     python3 -B ${CMAKE_CURRENT_LIST_DIR}/foreign_clients.py ${CMAKE_BINARY_DIR}/foreign-clients)

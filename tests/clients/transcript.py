@@ -30,6 +30,8 @@ import subprocess
 import sys
 import time
 
+from support import report_skip
+
 PROMPT = re.compile(r"(?:(\d+)\.(\d+))?\$ (.*)")
 SPACES = re.compile(r"[ \t]+$", re.MULTILINE)
 PATIENCE_S = 90
@@ -150,7 +152,7 @@ class Transcript:
         failures = 0
         for step in self.steps():
             if step not in outputs:
-                print(f"{self.path}:{step.line}: left out: needs version {step.needs}")
+                report_skip(f"{self.path}:{step.line}: needs kubectl {step.needs}")
             elif not step.agrees(outputs[step]):
                 failures += 1
                 print(f"{self.path}:{step.line}: $ {step.shown[0]}\n"
