@@ -13,6 +13,7 @@ from support.waiting import PATIENCE
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", ROOT / "build/skiff"))
+BUILD = pathlib.Path(SKIFF).parent
 
 
 def temporary_directory(cleanup):

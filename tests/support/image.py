@@ -10,8 +10,8 @@ import tarfile
 from support.daemon import SKIFF
 
 BUSYBOX = pathlib.Path("/bin/busybox")
-APPLETS = ("cat echo env head id kill ls md5sum mkdir ps rm sh sleep stat stty tar tr tty wc "
-           "yes").split()
+APPLETS = ["cat", "echo", "env", "head", "id", "kill", "ls", "md5sum", "mkdir", "ps", "rm", "sh",
+           "sleep", "stat", "stty", "tar", "tr", "tty", "wc", "yes"]
 IMAGE, SAME_IMAGE = "busybox:test", "busybox:same"
 
 

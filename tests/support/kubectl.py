@@ -1,6 +1,7 @@
 """A cluster of its own, `skiff dev` with one node of real containers, and kubectl at it."""
 
 import fcntl
+import functools
 import json
 import os
 import pty
@@ -15,6 +16,7 @@ from support.image import BUSYBOX, load_image
 
 ON_WORKER = "SKIFF_TEST_ON_WORKER" in os.environ  # The node is a `skiff node` process.
 SOON = 30  # A generous bound for what ought to come at once, in seconds.
+eventually = functools.partial(support.eventually, patience=SOON)
 
 
 class Terminal:
