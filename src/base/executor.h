@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
@@ -28,6 +29,12 @@ class Executor {
   // Runs `task` on the loop once `delay` has passed (at once, but not inline, if it is not
   // positive). Any thread.
   virtual TimerId PostAfter(absl::Duration delay, Task task) = 0;
+
+  // Like PostAfter, for a `time` on the wall clock. The task also runs within seconds after the
+  // wall clock has been stepped or the machine has resumed, so it must check the time itself.
+  virtual TimerId PostByWallClock(absl::Time time, Task task) {
+    return PostAfter(time - clock().Now(), std::move(task));
+  }
 
   // Drops a timer that has not fired. On the loop, nothing of it runs after this returns; from
   // another thread it may be running. Unknown and fired ids are ignored.

@@ -10,6 +10,11 @@
 namespace skiff {
 namespace {
 
+// While a wall clock timer is pending, the loop compares the two clocks this often. A timerfd would
+// cost every loop a descriptor, and would miss the clocks that libfaketime simulates.
+constexpr absl::Duration kClockStepCheckPeriod = absl::Seconds(5);
+constexpr absl::Duration kSmallestClockStep = absl::Seconds(1);
+
 std::thread SpawnWithoutSignals(std::string name, absl::AnyInvocable<void()> body) {
   const WithoutSignals none;
   return std::thread([name = std::move(name), body = std::move(body)]() mutable {
@@ -69,6 +74,7 @@ void UvExecutor::Stop() {
   tasks.swap(tasks_);
   timers.swap(timers_);
   deadlines_.clear();
+  wall_clock_timers_.clear();
 }
 
 void UvExecutor::Post(Task task) {
@@ -113,15 +119,40 @@ void UvExecutor::Drain() {
 }
 
 Executor::TimerId UvExecutor::PostAfter(absl::Duration delay, Task task) {
+  return AddTimer(delay, /*by_wall_clock=*/false, std::move(task));
+}
+
+Executor::TimerId UvExecutor::PostByWallClock(absl::Time time, Task task) {
+  return AddTimer(time - clock_.Now(), /*by_wall_clock=*/true, std::move(task));
+}
+
+Executor::TimerId UvExecutor::AddTimer(absl::Duration delay, bool by_wall_clock, Task task) {
   const absl::Duration deadline = clock_.Monotonic() + std::max(delay, absl::ZeroDuration());
   MutexLock lock(&mutex_);
   if (stopped_) return 0;
   const TimerId id = next_timer_++;
   const auto it = timers_.emplace(std::make_pair(deadline, id), std::move(task)).first;
   deadlines_[id] = deadline;
+  const bool starts_checks = by_wall_clock && wall_clock_timers_.empty();
+  if (starts_checks) wall_clock_origin_ = clock_.Now() - clock_.Monotonic();
+  if (by_wall_clock) wall_clock_timers_.insert(id);
   // Only a timer that has become the earliest changes when the loop must wake.
-  if (it == timers_.begin()) uv_async_send(&wake_);
+  if (it == timers_.begin() || starts_checks) uv_async_send(&wake_);
   return id;
+}
+
+void UvExecutor::ExpireTimersAfterClockStep() {
+  MutexLock lock(&mutex_);
+  if (wall_clock_timers_.empty()) return;
+  const absl::Duration now = clock_.Monotonic();
+  const absl::Time origin = clock_.Now() - now;
+  if (absl::AbsDuration(origin - wall_clock_origin_) < kSmallestClockStep) return;
+  wall_clock_origin_ = origin;
+  for (const TimerId id : wall_clock_timers_) {
+    auto timer = timers_.extract({std::exchange(deadlines_[id], now), id});
+    timer.key().first = now;
+    timers_.insert(std::move(timer));
+  }
 }
 
 void UvExecutor::Cancel(TimerId timer) {
@@ -133,6 +164,7 @@ void UvExecutor::Cancel(TimerId timer) {
   dropped = std::move(entry->second);
   timers_.erase(entry);
   deadlines_.erase(it);
+  wall_clock_timers_.erase(timer);
 }
 
 void UvExecutor::ArmTimer() {
@@ -144,6 +176,7 @@ void UvExecutor::ArmTimer() {
       return;
     }
     next = timers_.begin()->first.first;
+    if (!wall_clock_timers_.empty()) next = std::min(next, next_clock_check_);
   }
   const absl::Duration wait = std::max(next - clock_.Monotonic(), absl::ZeroDuration());
   uv_update_time(&loop_);
@@ -153,6 +186,10 @@ void UvExecutor::ArmTimer() {
 }
 
 void UvExecutor::FireTimers() {
+  if (clock_.Monotonic() >= next_clock_check_) {
+    next_clock_check_ = clock_.Monotonic() + kClockStepCheckPeriod;
+    ExpireTimersAfterClockStep();
+  }
   const absl::Duration now = clock_.Monotonic();
   while (!stopping_) {
     Task task;
@@ -160,6 +197,7 @@ void UvExecutor::FireTimers() {
       MutexLock lock(&mutex_);
       if (timers_.empty() || timers_.begin()->first.first > now) break;
       deadlines_.erase(timers_.begin()->first.second);
+      wall_clock_timers_.erase(timers_.begin()->first.second);
       task = std::move(timers_.begin()->second);
       timers_.erase(timers_.begin());
     }

@@ -14,6 +14,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "base/executor.h"
 #include "base/mutex.h"
 
@@ -35,6 +36,7 @@ class UvExecutor final : public Executor {
   // These tasks may post others so, but not without end. From another thread: as Post.
   void PostInTurn(Task task);
   TimerId PostAfter(absl::Duration delay, Task task) override;
+  TimerId PostByWallClock(absl::Time time, Task task) override;
   void Cancel(TimerId timer) override;
   bool InLoop() const override;
   const Clock& clock() const override { return clock_; }
@@ -46,6 +48,8 @@ class UvExecutor final : public Executor {
   void Run();
   void DrainNext();
   void Drain();
+  TimerId AddTimer(absl::Duration delay, bool by_wall_clock, Task task);
+  void ExpireTimersAfterClockStep();
   void ArmTimer();
   void FireTimers();
 
@@ -56,8 +60,9 @@ class UvExecutor final : public Executor {
   uv_async_t wake_;
   uv_idle_t again_;  // Active: there are tasks for the loop's next turn.
   uv_timer_t timer_;
-  bool stopping_ = false;      // loop thread only
-  std::vector<Task> in_turn_;  // The same.
+  bool stopping_ = false;            // loop thread only
+  std::vector<Task> in_turn_;        // The same.
+  absl::Duration next_clock_check_;  // The same.
   std::thread thread_;
 
   Mutex mutex_;
@@ -65,6 +70,9 @@ class UvExecutor final : public Executor {
   bool awake_ ABSL_GUARDED_BY(mutex_) = false;  // The loop looks at tasks_ again by itself.
   std::map<std::pair<absl::Duration, TimerId>, Task> timers_ ABSL_GUARDED_BY(mutex_);
   absl::flat_hash_map<TimerId, absl::Duration> deadlines_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_set<TimerId> wall_clock_timers_ ABSL_GUARDED_BY(mutex_);
+  // The wall clock minus the monotonic clock, when it was last checked for a step.
+  absl::Time wall_clock_origin_ ABSL_GUARDED_BY(mutex_);
   TimerId next_timer_ ABSL_GUARDED_BY(mutex_) = 1;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };

@@ -61,6 +61,9 @@ class ThreadLoops final : public Loops {
     TimerId PostAfter(absl::Duration delay, Task task) override {
       return uv_.PostAfter(delay, std::move(task));
     }
+    TimerId PostByWallClock(absl::Time time, Task task) override {
+      return uv_.PostByWallClock(time, std::move(task));
+    }
     void Cancel(TimerId timer) override { uv_.Cancel(timer); }
     bool InLoop() const override { return uv_.InLoop(); }
     const Clock& clock() const override { return uv_.clock(); }

@@ -445,7 +445,9 @@ void Runner::WakeLater(const std::string& key, absl::Duration delay) {
   }
   if (delay == absl::InfiniteDuration()) return;
   delay = std::max(delay, absl::Milliseconds(1));
-  const Executor::TimerId timer = executor_->PostAfter(delay, [this, alive = alive_, key] {
+  // Schedules, deadlines and TTLs are wall clock times. Reconciling a key early is harmless.
+  const absl::Time due = executor_->clock().Now() + delay;
+  const Executor::TimerId timer = executor_->PostByWallClock(due, [this, alive = alive_, key] {
     if (!*alive) return;
     wakes_.erase(key);
     Enqueue(key);
