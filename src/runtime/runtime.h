@@ -163,6 +163,15 @@ class Runtime {
   // "linux", "process" or "fake": the RuntimeClass that asks for it.
   virtual absl::string_view name() const = 0;
 
+  // False if pods are simulated: they need no volumes, tokens, variables or probes.
+  virtual bool RunsProcesses() const { return true; }
+  // Whether each pod is a shim and its children, whose resources the host's kernel provides.
+  virtual bool HasShims() const { return false; }
+  // Whether containers run in the file system of an image, or in the host's. A runtime that is
+  // neither gets no /etc/hosts and no /etc/resolv.conf.
+  virtual bool UsesImages() const { return false; }
+  virtual bool UsesHostFileSystem() const { return false; }
+
   // Who is told of changes. Called once, before any other call.
   virtual void SetListener(PodChanged listener) = 0;
 

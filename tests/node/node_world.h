@@ -26,6 +26,7 @@ class DiskRuntime : public runtime::Runtime {
  public:
   explicit DiskRuntime(runtime::FakeRuntime* fake) : fake_(fake) {}
   absl::string_view name() const override { return "process"; }
+  bool UsesHostFileSystem() const override { return true; }
   void SetListener(runtime::PodChanged listener) override { fake_->SetListener(listener); }
   absl::StatusOr<std::vector<runtime::PodState>> List() override { return fake_->List(); }
   absl::StatusOr<runtime::PodState> StartPod(const runtime::PodSpec& pod) override {

@@ -36,6 +36,7 @@ class FakeRuntime final : public Runtime {
   ~FakeRuntime() override;
 
   absl::string_view name() const override { return "fake"; }
+  bool RunsProcesses() const override { return false; }
   void SetListener(PodChanged listener) override;
   absl::StatusOr<std::vector<PodState>> List() override;
   absl::StatusOr<PodState> StartPod(const PodSpec& pod) override;

@@ -11,15 +11,16 @@
 #include <cerrno>
 #include <cmath>
 #include <filesystem>
-#include <fstream>
 #include <memory>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
+#include "runtime/linux/cgroup_mounts.h"
 
 namespace skiff::runtime {
 namespace {
@@ -88,26 +89,19 @@ int64_t CpuWeight(int64_t shares) {
 
 absl::StatusOr<Cgroups> Cgroups::Detect() {
   Cgroups out;
-  std::ifstream mounts("/proc/self/mountinfo");
-  std::string line;
   std::string cpuset_mount;
-  while (std::getline(mounts, line)) {
-    const std::vector<std::string> sides = absl::StrSplit(line, absl::MaxSplits(" - ", 1));
-    if (sides.size() != 2) continue;
-    const std::vector<std::string> before = absl::StrSplit(sides[0], ' ');
-    const std::vector<std::string> after = absl::StrSplit(sides[1], ' ');
-    if (before.size() < 5 || after.size() < 3) continue;
-    if (after[0] == "cgroup2" && out.v2_.empty()) {
-      out.v2_ = before[4];
-    } else if (after[0] == "cgroup") {
-      for (const absl::string_view option : absl::StrSplit(after[2], ',')) {
-        if (option == "cpu" || option == "cpuacct" || option == "memory" || option == "pids") {
-          out.v1_[std::string(option)] = before[4];
-          std::string& options = out.v1_options_[before[4]];
-          absl::StrAppend(&options, options.empty() ? "" : ",", option);
-        }
-        if (option == "cpuset") cpuset_mount = before[4];
+  for (const CgroupMount& mount : ChooseCgroupMounts(ReadFile("/proc/self/mountinfo"))) {
+    if (mount.v2) {
+      out.v2_ = mount.path;
+      continue;
+    }
+    for (const std::string& option : mount.options) {
+      if (option == "cpu" || option == "cpuacct" || option == "memory" || option == "pids") {
+        out.v1_[option] = mount.path;
+        std::string& options = out.v1_options_[mount.path];
+        absl::StrAppend(&options, options.empty() ? "" : ",", option);
       }
+      if (option == "cpuset") cpuset_mount = mount.path;
     }
   }
   if (Rootless()) return Delegated(out.v2_);
@@ -153,15 +147,47 @@ bool Cgroups::HasV2(const std::string& controller) const {
   return Contains(v2_controllers_, controller);
 }
 
+bool Cgroups::HasV2Controllers() const {
+  return std::any_of(std::begin(kControllers), std::end(kControllers),
+                     [this](const char* name) { return HasV2(name); });
+}
+
 // The machine's own root has no type.
 bool Cgroups::RootIsInhabited() const {
   return access((v2_ + "/cgroup.type").c_str(), F_OK) == 0 &&
          !ReadFile(v2_ + "/cgroup.procs").empty();
 }
 
+bool Cgroups::MayEmptyRoot() const { return usable() && (Rootless() || getpid() == 1); }
+
+// The processes stay below the root, so its limits still apply to them.
+void Cgroups::EmptyRoot() const {
+  const std::string leaf = V2("skiff-host");
+  if (!MakeDirs(leaf).ok()) return;
+  // A process may fork while it is being moved.
+  for (int round = 0; round < 10 && RootIsInhabited(); ++round) {
+    for (const std::string& pid : Words(v2_ + "/cgroup.procs")) {
+      // A process of another PID namespace is listed as 0, which would name the writer.
+      if (pid != "0") WriteControl(leaf + "/cgroup.procs", pid).IgnoreError();
+    }
+  }
+}
+
+std::string Cgroups::V2ForExec(const std::string& group, const std::string& membership) const {
+  const std::string path = V2(group);
+  if (Words(path + "/cgroup.subtree_control").empty()) return path;
+  for (const absl::string_view line : absl::StrSplit(membership, '\n')) {
+    const size_t at = line.find(group + "/");
+    if (!absl::StartsWith(line, "0::") || at == absl::string_view::npos) continue;
+    return absl::StrCat(path, line.substr(at + group.size()));
+  }
+  return path;
+}
+
 std::vector<std::string> Cgroups::Prepare() {
   std::vector<std::string> losses;
   const std::string file = v2_ + "/cgroup.subtree_control";
+  if (MayEmptyRoot() && HasV2Controllers() && RootIsInhabited()) EmptyRoot();
   // With processes in the root, cpu and pids could be had; but the groups below would then be parts
   // of a threaded domain, which no process can join (cgroup-v2.rst, "Threads").
   const bool inhabited = RootIsInhabited();
@@ -228,10 +254,7 @@ std::vector<std::string> Cgroups::Paths(const std::string& group) const {
 // root. What is enabled is left alone: a write waits until the kernel has buried every group that
 // was removed below.
 absl::Status Cgroups::EnableControllers(const std::string& group) const {
-  if (std::none_of(std::begin(kControllers), std::end(kControllers),
-                   [this](const char* name) { return HasV2(name); })) {
-    return absl::OkStatus();
-  }
+  if (!HasV2Controllers()) return absl::OkStatus();
   std::string parent = v2_;
   const std::vector<std::string> parts = absl::StrSplit(group, '/');
   for (const std::string& part : parts) {

@@ -63,6 +63,11 @@ class Cgroups {
   // Where the group is in the v2 hierarchy.
   std::string V2(const std::string& group) const;
 
+  // Returns the v2 directory that a further process of a container joins. A container that has
+  // enabled controllers for its own groups can hold no process at its top. As with runc, the result
+  // is then the group of its first process, whose /proc/PID/cgroup is `membership`.
+  std::string V2ForExec(const std::string& group, const std::string& membership) const;
+
   // SIGKILL to every process in the group and below it.
   absl::Status Kill(const std::string& group) const;
   // Kills, and removes the group and those below it. Blocks until its processes are gone, at most 5
@@ -82,10 +87,15 @@ class Cgroups {
   std::vector<std::string> Controllers() const;
   // True if the v2 root has processes of its own and is not the machine's: see Prepare.
   bool RootIsInhabited() const;
+  // Whether Prepare moves those processes into the group "skiff-host". It does so where the root is
+  // Skiff's to manage: in a delegated group, and in a container whose PID 1 is this process.
+  bool MayEmptyRoot() const;
 
  private:
   static Cgroups Delegated(const std::string& mount);
+  void EmptyRoot() const;
   bool HasV2(const std::string& controller) const;
+  bool HasV2Controllers() const;
   std::string V1(const std::string& controller, const std::string& group) const;
   absl::Status TryToMake(const std::string& group, const Resources& limits, bool whole) const;
   absl::Status EnableControllers(const std::string& group) const;

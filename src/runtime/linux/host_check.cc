@@ -129,7 +129,7 @@ std::vector<CheckResult> CheckHost() {
   const auto cgroups = Cgroups::Detect();
   if (cgroups.ok()) {
     const auto controllers = cgroups->Controllers();
-    const bool stuck = cgroups->pure_v2() && cgroups->RootIsInhabited();
+    const bool stuck = cgroups->pure_v2() && cgroups->RootIsInhabited() && !cgroups->MayEmptyRoot();
     out.push_back(Check("cgroups", controllers.size() == 3 && !stuck,
                         absl::StrCat(cgroups->pure_v2() ? "v2" : "hybrid", " with ",
                                      absl::StrJoin(controllers, ", ")),

@@ -205,7 +205,7 @@ absl::StatusOr<UniqueFd> SandboxRuntime::FindInside(const std::string& pod_uid,
 // What the head's child does to become a program in the container (head/keep.c).
 absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_uid,
                                                         const std::string& leaf,
-                                                        const std::string& oom_score_adj,
+                                                        const UniqueFd& process,
                                                         const std::vector<std::string>& command,
                                                         bool tty) const {
   const std::string program = ReadRecord(absl::StrCat(Dir(pod_uid), "/", leaf, "/program"));
@@ -213,17 +213,26 @@ absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_u
     return absl::FailedPreconditionError(
         absl::StrCat("the record of how container ", leaf, " was started is gone"));
   }
+  const std::string inside = absl::StrCat("/proc/self/fd/", process.get());
+  const std::string group = Group(pod_uid, leaf);
   Script script;
-  script.Step({"trywrite", "/proc/self/oom_score_adj", oom_score_adj});
-  if (cgroups_.usable()) script.Step({"group", cgroups_.V2(Group(pod_uid, leaf))});
-  for (const std::string& file : cgroups_.V1Tasks(Group(pod_uid, leaf))) {
-    script.Step({"write", file, "0"});
+  script.Step({"trywrite", "/proc/self/oom_score_adj", ReadRecord(inside + "/oom_score_adj")});
+  if (cgroups_.usable()) {
+    script.Step({"group", cgroups_.V2ForExec(group, ReadRecord(inside + "/cgroup"))});
   }
+  for (const std::string& file : cgroups_.V1Tasks(group)) script.Step({"write", file, "0"});
+  // With nsdelegate, a process cannot move into its cgroup namespace from outside (cgroups(7)). So
+  // the program joins the cgroup first. An older shim cannot enter the namespace after that, and
+  // creates one with the same root instead.
+  const std::string namespaces = absl::StrCat("/proc/self/fd/", kInside, "/ns/");
+  const bool enters_after_fork = ShimVersionOf(pod_uid) >= 4;
+  if (enters_after_fork) script.Step({"setns-after-fork", namespaces + "cgroup"});
   // The mount namespace last: after it the machine's /proc is out of sight.
-  for (const char* space : {"ipc", "uts", "net", "cgroup", "pid", "mnt"}) {
-    script.Step({"setns", absl::StrCat("/proc/self/fd/", kInside, "/ns/", space)});
+  for (const char* space : {"ipc", "uts", "net", "pid", "mnt"}) {
+    script.Step({"setns", namespaces + space});
   }
   script.Step({"fork"});
+  if (!enters_after_fork && UsesImages()) script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
   if (tty) script.Step({"terminal"});
   script.Append(program);
   if (tty) script.Step({"setenv", "TERM=xterm"});
@@ -242,11 +251,9 @@ absl::StatusOr<SandboxRuntime::Entered> SandboxRuntime::Enter(
   }
   if (target == nullptr) return NotRunning(container);
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd process, FindInside(pod_uid, *target));
-  const std::string oom_score_adj =
-      ReadRecord(absl::StrCat("/proc/self/fd/", process.get(), "/oom_score_adj"));
-  SKIFF_ASSIGN_OR_RETURN(const std::string script,
-                         EnterScript(pod_uid, absl::StrCat(container, ".", target->attempt),
-                                     oom_score_adj, command, tty));
+  SKIFF_ASSIGN_OR_RETURN(
+      const std::string script,
+      EnterScript(pod_uid, absl::StrCat(container, ".", target->attempt), process, command, tty));
   const UniqueFd file(memfd_create("enter", MFD_CLOEXEC));
   if (write(file.get(), script.data(), script.size()) != static_cast<ssize_t>(script.size())) {
     return ErrnoStatus(errno, "memfd");

@@ -24,7 +24,9 @@
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/missing_limits.h"
 #include "runtime/linux/mounts.h"
+#include "runtime/linux/orphan_reaper.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
 #include "runtime/rootless/launch.h"
@@ -191,6 +193,21 @@ absl::Status SandboxRuntime::Init() {
   return absl::OkStatus();
 }
 
+std::vector<MissingFeature> SandboxRuntime::MissingFeatures() const {
+  std::vector<MissingFeature> out = MissingLimits(cgroups_);
+  if (UsesImages() && !Rootless() && !devices_) {
+    out.push_back({kDeviceFilterFeature, "root in a container may open any device of the host",
+                   "use a kernel with CONFIG_CGROUP_BPF"});
+  }
+  return out;
+}
+
+int SandboxRuntime::ShimVersionOf(const std::string& pod_uid) const {
+  int version = 1;
+  ReadPod(Dir(pod_uid), pod_uid, &version);
+  return version;
+}
+
 SandboxRuntime::~SandboxRuntime() {
   streams_.reset();
   watching_.reset();
@@ -292,13 +309,13 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
 // Returns the PID of the new shim.
 absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::string& dir) {
   unsigned long flags = 0;
-  if (name() == "linux") {
+  if (UsesImages()) {
     if (!pod.host_network && options_.pod_network) flags |= CLONE_NEWNET;
     if (!pod.host_network) flags |= CLONE_NEWUTS;
     if (!pod.host_ipc) flags |= CLONE_NEWIPC;
   }
   const UserNamespace* const user = options_.user_namespace.get();
-  if (Rootless() && name() == "linux") {
+  if (Rootless() && UsesImages()) {
     if (user == nullptr) {
       return absl::PermissionDeniedError(absl::StrCat(
           "containers need root or user namespaces; to allow those: ", UserNamespaceRemedy()));
@@ -311,14 +328,13 @@ absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::str
                                     absl::StrCat(flags),
                                     pod.hostname.empty() ? "localhost" : pod.hostname,
                                     cgroups_.V2(Group(pod.uid, "head"))};
-  if (Rootless())
-    words.emplace_back(user == nullptr ? "none" : name() == "linux" ? "join" : "self");
+  if (Rootless()) words.emplace_back(user == nullptr ? "none" : UsesImages() ? "join" : "self");
   int pipe_fds[2];
   if (pipe2(pipe_fds, O_CLOEXEC) != 0) return ErrnoStatus(errno, "pipe");
   const UniqueFd reader(pipe_fds[0]);
   UniqueFd writer(pipe_fds[1]);
   int code = 0;
-  if (name() != "process" || Rootless() || !launcher_.Launch(head_, words, writer)) {
+  if (UsesImages() || Rootless() || !launcher_.Launch(head_, words, writer)) {
     SKIFF_ASSIGN_OR_RETURN(code,
                            RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
   }
@@ -722,12 +738,14 @@ void SandboxRuntime::DeleteLater(const std::string& path) {
 // A cgroup may be left where the directory is gone already, so each is looked for by itself.
 absl::Status SandboxRuntime::EndSandbox(const std::string& pod_uid) {
   watching_->Remove(pod_uid);
+  const OrphanReaper reaper(Group(pod_uid), [&] { return State(pod_uid).value_or(PodState()); });
   absl::Status removed = cgroups_.Remove(Group(pod_uid));
   if (!cgroups_.usable()) KillProcessGroups(State(pod_uid).value_or(PodState()));
   if (const int64_t head = LivingShim(pod_uid); head != 0) {
     kill(static_cast<pid_t>(head), SIGKILL);
     AwaitExit(static_cast<pid_t>(head));
   }
+  reaper.Reap();
   return removed;
 }
 

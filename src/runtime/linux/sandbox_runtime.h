@@ -15,6 +15,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "base/log.h"
+#include "base/missing_feature.h"
 #include "base/mutex.h"
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
@@ -56,6 +57,11 @@ class SandboxRuntime final : public Runtime {
   absl::string_view name() const override {
     return options_.images == nullptr ? "process" : "linux";
   }
+  bool HasShims() const override { return true; }
+  bool UsesImages() const override { return options_.images != nullptr; }
+  bool UsesHostFileSystem() const override { return options_.images == nullptr; }
+  // Returns what the kernel or the user's rights keep this runtime from providing.
+  std::vector<MissingFeature> MissingFeatures() const;
   void SetListener(PodChanged listener) override;
   absl::StatusOr<std::vector<PodState>> List() override;
   absl::StatusOr<PodState> StartPod(const PodSpec& pod) override;
@@ -104,6 +110,7 @@ class SandboxRuntime final : public Runtime {
 
   SandboxRuntime(SandboxOptions options, Cgroups cgroups);
   absl::Status Init();
+  int ShimVersionOf(const std::string& pod_uid) const;
   std::string Dir(const std::string& pod_uid) const;
   std::string DiscardDir() const;
   std::string Group(const std::string& pod_uid, const std::string& leaf = "") const;
@@ -121,7 +128,7 @@ class SandboxRuntime final : public Runtime {
   absl::StatusOr<int64_t> Spawn(const PodSpec& pod, const std::string& dir);
   absl::StatusOr<UniqueFd> FindInside(const std::string& pod_uid, const ContainerState& container);
   absl::StatusOr<std::string> EnterScript(const std::string& pod_uid, const std::string& leaf,
-                                          const std::string& oom_score_adj,
+                                          const UniqueFd& process,
                                           const std::vector<std::string>& command, bool tty) const;
   absl::StatusOr<Entered> Enter(const std::string& pod_uid, const std::string& container,
                                 const std::vector<std::string>& command, bool tty,

@@ -108,6 +108,9 @@ void AttachRootlessKernelMounts(const PodSpec& pod, const ContainerSpec& contain
   script->Step({"attach", absl::StrCat(slot++), "/proc", "0", "0"});
   script->Step({"attach", absl::StrCat(slot++), "/sys", "1", "0"});
   if (!place.group.empty()) {
+    // On pure cgroup v2 the host's /sys has cgroup2 there already, and the kernel refuses to mount
+    // a file system directly on top of itself.
+    script->Step({"mount", "tmpfs", "/sys/fs/cgroup", "tmpfs", safe, "mode=755,size=4k"});
     script->Step({"mount", "cgroup2", "/sys/fs/cgroup", "cgroup2",
                   absl::StrCat(kRootlessMountFlags | MS_RDONLY), ""});
   }

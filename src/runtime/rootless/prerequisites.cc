@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "runtime/linux/cgroup.h"
+#include "runtime/linux/missing_limits.h"
 #include "runtime/rootless/id_mapping.h"
 
 namespace skiff::runtime {
@@ -17,20 +18,14 @@ CheckResult CheckDelegatedCgroup() {
     return {name, false,
             "no cgroup v2 is delegated to this user, so CPU and memory limits are not enforced and "
             "usage is not measured",
-            "start Skiff with `systemd-run --user --scope -p Delegate=yes`"};
-  }
-  if (cgroups->RootIsInhabited()) {
-    return {name, false,
-            "the delegated cgroup has processes of its own, so limits are not enforced",
-            absl::StrCat("move them into a group below ", cgroups->V2(""))};
+            kDelegateCgroupRemedy};
   }
   const std::vector<std::string> controllers = cgroups->Controllers();
   const std::string found = controllers.empty() ? "none" : absl::StrJoin(controllers, ", ");
   if (controllers.size() == 3) return {name, true, "a delegated cgroup with " + found, ""};
   return {name, false,
           "only the limits of delegated cgroup v2 controllers are enforced, which are: " + found,
-          "put `Delegate=cpu memory pids` under [Service] in "
-          "/etc/systemd/system/user@.service.d/delegate.conf, and log in again"};
+          kDelegateControllersRemedy};
 }
 
 }  // namespace

@@ -51,8 +51,9 @@ int let_in(const int* given);
 
 /* In the keeper that let_in() made: the program's process goes on, born into `group` as by
  * clone_into, in a session of its own and with nothing open but its standard streams, kReport and
- * kChannel. The keeper never returns. 0, or -1 and errno. */
-int fork_kept(int group);
+ * kChannel. It then enters the namespace `space`, unless that is -1. The keeper never returns. 0,
+ * or -1 and errno. */
+int fork_kept(int group, int space);
 
 /* Makes a new pseudo terminal of the mount namespace's own devpts the standard streams and the
  * controlling terminal of this session, and sends its other side to kChannel. 0, or -1 and errno.

@@ -109,11 +109,15 @@ static void keep(pid_t pid) {
   _exit(0);
 }
 
-int fork_kept(int group) {
+int fork_kept(int group, int space) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return -1;
   pid_t pid = clone_into(0, group, &in_group);
   if (pid < 0) return -1;
+  /* First, because either descriptor may have the number of kReport. */
+  int entered = pid > 0 || in_group || group < 0 ? 0 : join_group(group);
+  if (pid == 0 && entered == 0 && space >= 0) entered = setns(space, 0);
+  int saved = errno;
   int end = ends[pid > 0 ? 0 : 1];
   if (end != kReport && dup3(end, kReport, O_CLOEXEC) < 0) _exit(127);
   if (pid > 0) keep(pid);
@@ -122,11 +126,9 @@ int fork_kept(int group) {
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
   setsid();
-  int joined = in_group || group < 0 ? 0 : join_group(group);
-  int saved = errno;
   close_range(kChannel + 1, ~0U, 0);
   errno = saved;
-  return joined;
+  return entered;
 }
 
 int open_terminal(void) {

@@ -48,6 +48,7 @@ static int env_count;
 static int trees[kMaxTrees];
 static int is_directory[kMaxTrees];
 static int group = -1;
+static int space_after_fork = -1;
 static char problem[1024];
 
 static int fail(const char* what) {
@@ -474,22 +475,32 @@ static int do_seccomp(char* bytes, uint32_t size) {
   return 0;
 }
 
+/* Whether this process is in the namespace that `fd` has opened at `path`. A user namespace may not
+ * enter a namespace of the host, not even the one that it is in. */
+static int is_own_namespace(int fd, const char* path) {
+  char own[64];
+  struct stat here, wanted;
+  snprintf(own, sizeof own, "/proc/self/ns%s", strrchr(path, '/'));
+  return stat(own, &here) == 0 && fstat(fd, &wanted) == 0 && here.st_ino == wanted.st_ino;
+}
+
 /* setns PATH */
 static int do_setns(char** w) {
   int fd = open(w[0], O_RDONLY | O_CLOEXEC);
   if (fd < 0) return fail(w[0]);
   int result = setns(fd, 0);
-  if (result != 0 && errno == EPERM) {
-    /* A user namespace may not enter a namespace of the host, not even the one that it is in. */
-    char own[64];
-    struct stat here, wanted;
-    snprintf(own, sizeof own, "/proc/self/ns%s", strrchr(w[0], '/'));
-    if (stat(own, &here) == 0 && fstat(fd, &wanted) == 0 && here.st_ino == wanted.st_ino) {
-      result = 0;
-    }
-  }
+  if (result != 0 && errno == EPERM && is_own_namespace(fd, w[0])) result = 0;
   close(fd);
   return result != 0 ? fail(w[0]) : 0;
+}
+
+/* setns-after-fork PATH: the child of "fork" enters this namespace once it is in its cgroup. */
+static int do_setns_after_fork(char** w) {
+  int fd = open(w[0], O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return fail(w[0]);
+  if (is_own_namespace(fd, w[0])) return close(fd);
+  space_after_fork = fd;
+  return 0;
 }
 
 /* join DIR: this process goes into the v2 control group, unless it was born there. */
@@ -511,7 +522,7 @@ static int do_group(char** w) {
 /* fork: the child goes on, in the control group; the parent keeps it. After setns into a pid
  * namespace. */
 static int do_fork(void) {
-  if (fork_kept(group) != 0) return fail("fork");
+  if (fork_kept(group, space_after_fork) != 0) return fail("fork");
   return prctl(PR_SET_PDEATHSIG, SIGKILL);
 }
 
@@ -682,6 +693,7 @@ static int execute(struct step* s) {
     return prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 ? fail("parent death signal") : 0;
   }
   if (strcmp(op, "setns") == 0 && n == 1) return do_setns(w);
+  if (strcmp(op, "setns-after-fork") == 0 && n == 1) return do_setns_after_fork(w);
   if (strcmp(op, "join") == 0 && n == 1) return do_join(w);
   if (strcmp(op, "group") == 0 && n == 1) return do_group(w);
   if (strcmp(op, "fork") == 0 && n == 0) return do_fork();

@@ -1,0 +1,57 @@
+"""Containers of an ordinary user on pure cgroup v2. rootless_v2.sh chooses the cgroup."""
+
+import pathlib
+import unittest
+import warnings
+
+import skiff
+import support
+from support import PATIENCE, image
+
+HUNGRY = ["busybox", "dd", "if=/dev/zero", "of=/dev/null", "bs=64M", "count=1"]
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.warned = self.enterContext(warnings.catch_warnings(record=True))
+        warnings.simplefilter("always")
+        self.cluster = self.enterContext(skiff.Cluster())
+        archive = pathlib.Path.home() / "image.tar"
+        image.write_image(archive)
+        self.cluster.load_image(archive)
+
+    def start_with_probe_and_hook(self):
+        pod = image.pod("p")
+        pod["spec"]["containers"][0].update(
+            resources={"limits": {"memory": "32Mi"}},
+            lifecycle={"postStart": {"exec": {"command": ["mkdir", "/tmp/started"]}}},
+            readinessProbe={"exec": {"command": ["ls", "/tmp/started"]}, "periodSeconds": 1,
+                            "timeoutSeconds": PATIENCE})
+        self.cluster.create(pod)
+        self.cluster.wait("pod", "p", "condition=Ready", timeout=PATIENCE)
+
+    def run_hungry(self):
+        return self.cluster.run(image.IMAGE, HUNGRY, memory="16Mi").result(PATIENCE)
+
+
+class Delegated(Case):
+    def test_exec_works_and_limits_hold(self):
+        self.start_with_probe_and_hook()
+        seen = self.cluster.exec("p", ["cat", "/proc/self/cgroup", "/sys/fs/cgroup/memory.max"],
+                                 timeout=PATIENCE)
+        self.assertEqual(seen.stdout, b"0::/\n33554432\n")
+        self.assertEqual(self.run_hungry().containers[0].reason, "OOMKilled")
+        self.assertEqual(self.warned, [])
+        self.assertTrue(next(check["ok"] for check in skiff.check_host()
+                             if check["name"] == "resource limits"))
+
+
+class NotDelegated(Case):
+    def test_exec_works_and_the_missing_limit_is_reported(self):
+        self.start_with_probe_and_hook()
+        self.assertTrue(self.run_hungry().succeeded)
+        self.assertEqual([one.category for one in self.warned], [skiff.HostLimitationWarning])
+
+
+if __name__ == "__main__":
+    support.main()
