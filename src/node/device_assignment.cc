@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "node/pod_plan.h"
+#include "node/volumes.h"
 #include "runtime/image/digest.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/records.h"
@@ -110,7 +111,8 @@ absl::StatusOr<PodUnits> TakeUnits(const DeviceConfig& config, const std::string
   for (const auto& [name, paths] : units) {
     for (const std::string& path : paths) absl::StrAppend(&record, name, " ", path, "\n");
   }
-  mkdir(volumes_dir.c_str(), 0700);  // A `process` pod without volumes has none yet.
+  SKIFF_RETURN_IF_ERROR(
+      MakeVolumesDir(volumes_dir));  // A `process` pod without volumes has none yet.
   SKIFF_RETURN_IF_ERROR(runtime::WriteRecord(volumes_dir + kDeviceRecord, record));
   return units;
 }

@@ -1,4 +1,5 @@
-// Node's logs: the CRI files of a container, read and followed.
+#include "node/logs.h"
+
 #include <fcntl.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
@@ -15,7 +16,6 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "node/log_files.h"
-#include "node/node.h"
 
 namespace skiff::node {
 namespace {
@@ -260,12 +260,13 @@ std::string WhyWaiting(const corev1::ContainerStatus* reported) {
 
 }  // namespace
 
-void Node::StreamLogs(
+void ContainerLogs::Stream(
     const std::string& pod_namespace, const std::string& pod_name, client::LogOptions options,
     Executor* reply_on, client::LogSink sink,
     absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<client::LogStream>>) &&> started) {
-  loop_->Post([this, alive = alive_, key = absl::StrCat(pod_namespace, "/", pod_name), options,
-               reply_on, sink = std::move(sink), started = std::move(started)]() mutable {
+  node_.loop->Post([this, alive = node_.alive, key = absl::StrCat(pod_namespace, "/", pod_name),
+                    options, reply_on, sink = std::move(sink),
+                    started = std::move(started)]() mutable {
     const auto answer = [&](absl::StatusOr<std::unique_ptr<client::LogStream>> result) {
       reply_on->Post([started = std::move(started), result = std::move(result)]() mutable {
         std::move(started)(std::move(result));
@@ -273,7 +274,7 @@ void Node::StreamLogs(
     };
     if (!*alive) return answer(absl::UnavailableError("the node is stopping"));
     const api::ObjectPtr object = pods_informer_.Get(key);
-    const PodPtr pod = object == nullptr ? nullptr : Find(object->meta().uid());
+    const PodRecordPtr pod = object == nullptr ? nullptr : node_.Find(object->meta().uid());
     if (pod == nullptr) {
       return answer(absl::NotFoundError(absl::StrCat("pod ", key, " is not on this node")));
     }
@@ -297,13 +298,14 @@ void Node::StreamLogs(
           ran ? "ran before this node was started anew: its log went with its sandbox"
               : absl::StrCat("is waiting to start: ", WhyWaiting(said)))));
     }
-    const std::string path = absl::StrCat(PlacesOf(object->meta().uid(), *pod).log_dir, "/",
-                                          options.container, "/", attempt, ".log");
+    const std::string path =
+        absl::StrCat(node_.workers.PlacesOf(object->meta().uid(), *pod).log_dir, "/",
+                     options.container, "/", attempt, ".log");
     const bool ended = options.previous || state->phase != runtime::ContainerPhase::kRunning;
-    if (options.follow && pod->runtime->name() == "fake") CreateMissingLog(path);
+    if (options.follow && !pod->runtime->RunsProcesses()) CreateMissingLog(path);
     auto follower =
-        std::make_shared<Follower>(loop_, uv_loop_, path, options, reply_on, std::move(sink));
-    answer(std::make_unique<FollowerHandle>(loop_, follower));
+        std::make_shared<Follower>(node_.loop, uv_loop_, path, options, reply_on, std::move(sink));
+    answer(std::make_unique<FollowerHandle>(node_.loop, follower));
     follower->Begin(ended);
     if (!ended && options.follow) {
       followers_[object->meta().uid()].push_back(
@@ -315,44 +317,44 @@ void Node::StreamLogs(
 }
 
 // Logs that have grown too large make place for new ones.
-void Node::RotateLogs() {
+void ContainerLogs::Rotate() {
   struct Candidate {
     std::string uid;
     std::string container;
     std::string path;
   };
   std::vector<Candidate> running;
-  for (const auto& [uid, pod] : pods_) {
-    if (pod->runtime == nullptr || pod->runtime->name() == "fake" || !pod->state) continue;
+  for (const auto& [uid, pod] : node_.pods) {
+    if (pod->runtime == nullptr || !pod->runtime->RunsProcesses() || !pod->state) continue;
     for (const runtime::ContainerState& state : pod->state->containers) {
       if (state.phase != runtime::ContainerPhase::kRunning) continue;
-      running.push_back(
-          {uid, state.name,
-           absl::StrCat(PlacesOf(uid, *pod).log_dir, "/", state.name, "/", state.attempt, ".log")});
+      running.push_back({uid, state.name,
+                         absl::StrCat(node_.workers.PlacesOf(uid, *pod).log_dir, "/", state.name,
+                                      "/", state.attempt, ".log")});
     }
   }
   if (running.empty()) return;
-  pool_.Run([this, alive = alive_, loop = loop_, limit = options_.log_max_bytes,
-             running = std::move(running)]() mutable {
+  pool_->Run([this, alive = node_.alive, loop = node_.loop, limit = node_.options.log_max_bytes,
+              running = std::move(running)]() mutable {
     std::erase_if(running, [&](const Candidate& candidate) {
       struct stat info;
       return stat(candidate.path.c_str(), &info) != 0 || info.st_size <= limit;
     });
     if (running.empty()) return;
     loop->Post([this, alive, running = std::move(running)] {
-      if (!*alive || !running_) return;
+      if (!*alive || !node_.running) return;
       for (const Candidate& large : running) {
-        const PodPtr pod = Find(large.uid);
+        const PodRecordPtr pod = node_.Find(large.uid);
         if (pod == nullptr || pod->busy) continue;  // At the next look.
-        RunAction(
+        node_.workers.RunAction(
             large.uid,
-            [runtime = pod->runtime, large, files = options_.log_max_files] {
+            [runtime = pod->runtime, large, files = node_.options.log_max_files] {
               return RotateLog(large.path, files,
                                [&] { return runtime->ReopenLog(large.uid, large.container); });
             },
             [this, large](const absl::Status& status) {
               if (status.ok() || absl::IsNotFound(status)) return;
-              logger_.Warning("cannot rotate %s: %s", large.path, status.message());
+              node_.logger.Warning("cannot rotate %s: %s", large.path, status.message());
             });
       }
     });
@@ -360,7 +362,7 @@ void Node::RotateLogs() {
 }
 
 // Tells those who follow a container that it has ended.
-void Node::EndFollowers(const std::string& uid, const Pod& pod) {
+void ContainerLogs::EndFollowers(const std::string& uid, const PodRecord& pod) {
   const auto it = followers_.find(uid);
   if (it == followers_.end()) return;
   std::erase_if(it->second, [&](const LogFollower& follower) {

@@ -1,6 +1,5 @@
 #include "node/node.h"
 
-#include <google/protobuf/util/message_differencer.h>
 #include <signal.h>
 
 #include <algorithm>
@@ -18,7 +17,6 @@
 #include "node/pod_refusal.h"
 #include "node/pod_spec.h"
 #include "node/pod_start_queue.h"
-#include "node/pod_status.h"
 #include "node/resize.h"
 #include "node/storage_references.h"
 #include "node/storage_volumes.h"
@@ -28,7 +26,6 @@ namespace skiff::node {
 namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
-constexpr size_t kMaxMessage = 1024;
 
 client::WatchOptions OfNode(const std::string& name) {
   client::WatchOptions options;
@@ -48,35 +45,18 @@ bool FieldsChanged(const api::Object& before, const api::Object& now) {
          !api::SameEntries(before.meta().annotations(), now.meta().annotations());
 }
 
-// An operator has changed how much there is of an extended resource ("example.com/dongle"), and
-// pods are still offered what there was.
-bool HasNewCapacity(const corev1::NodeStatus& status) {
-  const auto extended = [](const auto& amounts) {
-    std::map<std::string, std::string> out;
-    for (const auto& [name, amount] : amounts) {
-      if (absl::StrContains(name, "/")) out[name] = amount.string();
-    }
-    return out;
-  };
-  return extended(status.capacity()) != extended(status.allocatable());
-}
-
 }  // namespace
 
 Node::Node(NodeOptions options, client::Client* client, UvExecutor* loop, WorkPool* pool,
            Logger logger, Metrics* metrics)
-    : Node(std::move(options), client, loop, loop, pool, std::move(logger)) {
-  metrics_ = metrics;
-}
+    : Node(std::move(options), client, loop, loop, pool, std::move(logger), metrics) {}
 
 Node::Node(NodeOptions options, client::Client* client, Executor* loop, WorkPool* pool,
            Logger logger, Metrics* metrics)
-    : Node(std::move(options), client, loop, nullptr, pool, std::move(logger)) {
-  metrics_ = metrics;
-}
+    : Node(std::move(options), client, loop, nullptr, pool, std::move(logger), metrics) {}
 
 Node::Node(NodeOptions options, client::Client* client, Executor* loop, UvExecutor* uv_loop,
-           WorkPool* pool, Logger logger)
+           WorkPool* pool, Logger logger, Metrics* metrics)
     : options_(std::move(options)),
       client_(client),
       loop_(loop),
@@ -85,20 +65,23 @@ Node::Node(NodeOptions options, client::Client* client, Executor* loop, UvExecut
       logger_(std::move(logger)),
       events_(client, loop, "kubelet", "kubelet", options_.name),
       pods_informer_(client, loop, api::ResourceOf<corev1::Pod>(), OfNode(options_.name)),
-      node_informer_(client, loop, api::ResourceOf<corev1::Node>(), ByName(options_.name)) {}
+      node_informer_(client, loop, api::ResourceOf<corev1::Node>(), ByName(options_.name)),
+      pod_status_(context_, metrics) {}
 
 Node::~Node() {
   *alive_ = false;
-  if (lease_timer_ != 0) loop_->Cancel(lease_timer_);
   for (auto& [uid, pod] : pods_) CancelTimers(*pod);
 }
 
 void Node::CancelTimers(Pod& pod) {
   if (pod.wake != 0) loop_->Cancel(std::exchange(pod.wake, 0));
-  if (pod.status_timer != 0) loop_->Cancel(std::exchange(pod.status_timer, 0));
-  for (auto& [reference, token] : pod.tokens) {
-    if (token.renewal != 0) loop_->Cancel(std::exchange(token.renewal, 0));
-  }
+  pod_status_.CancelDelay(pod);
+}
+
+void Node::OnHeartbeat() {
+  logs_.Rotate();
+  evictor_.MeasureDisks();
+  CollectImages();
 }
 
 void Node::Start() {
@@ -120,20 +103,11 @@ void Node::StartOnLoop() {
   pods_informer_.AddHandler(
       [this](const api::ObjectPtr& before, const api::ObjectPtr& now) { OnPod(before, now); });
   node_informer_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
-    // Deleted by somebody: this node still exists.
-    if (running_ && node_informer_.synced() && now == nullptr && (before != nullptr || !found_)) {
-      Register();
-    } else if (now != nullptr && before == nullptr) {
-      found_ = true;
-      // Who goes on from another has nothing new to say.
-      if (!options_.memory.has_value()) ReportNode(now);
-      if (lease_timer_ == 0) RenewLease();  // It names the node as its owner.
-    } else if (now != nullptr && running_ && !full_ &&
-               HasNewCapacity(now->As<corev1::Node>().status())) {
-      ReportNode(now);
-    }
+    node_status_.OnNode(before, now);
   });
-  const bool simulated = options_.runtimes.size() == 1 && options_.runtimes.contains("fake");
+  const bool simulated =
+      std::none_of(options_.runtimes.begin(), options_.runtimes.end(),
+                   [](const auto& entry) { return entry.second->RunsProcesses(); });
   volume_deleter_ = std::make_unique<LocalPathDeleter>(
       client_, loop_, &hooks_pool_, simulated ? "" : LocalPathDir(options_.state_dir));
   node_informer_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
@@ -141,20 +115,18 @@ void Node::StartOnLoop() {
   });
   node_informer_.Start();
   pods_informer_.Start();
-  CheckPressureLater();
-  if (options_.memory.has_value()) {
-    pressures_ = options_.memory->pressures;
-    full_ = options_.memory->full;
-    RenewLeaseAfter(options_.memory->until_lease);
-  }
+  evictor_.CheckPressureLater();
+  limitations_.Start();
+  if (options_.memory.has_value()) node_status_.Resume(*options_.memory);
 }
 
 bool Node::Settled() const {
   return running_ && node_informer_.current() && pods_informer_.current() && actions_ == 0 &&
-         reports_ == 0 && volume_deleter_->Settled() &&
+         node_status_.Settled() && volume_deleter_->Settled() &&
          std::none_of(pods_.begin(), pods_.end(), [](const auto& entry) {
            const Pod& pod = *entry.second;
-           return pod.dirty || pod.writing || (pod.busy && !pod.paused);
+           return pod.dirty || pod.awaits_admission || pod.reporting.writing ||
+                  (pod.busy && !pod.paused);
          });
 }
 
@@ -174,10 +146,8 @@ std::vector<std::string> Node::Running() const {
 
 NodeMemory Node::Memory() const {
   NodeMemory out;
-  out.until_lease = std::max(absl::ZeroDuration(), lease_due_ - loop_->clock().Monotonic());
+  node_status_.Save(&out);
   for (const auto& [uid, pod] : pods_) out.pods[uid] = {pod->memory, pod->seen_ends};
-  out.pressures = pressures_;
-  out.full = full_;
   return out;
 }
 
@@ -247,17 +217,7 @@ void Node::RemoveForgottenVolumes() {
 
 // A manager may have been killed between a sandbox and its network.
 bool Node::LacksNetwork(const Pod& pod) const {
-  return pod.state && pod.state->alive && pod.ip.empty() && HasOwnAddress(pod);
-}
-
-network::PodNetwork* Node::NetworkOf(const runtime::Runtime& runtime) const {
-  const auto it = options_.networks.find(std::string(runtime.name()));
-  return it == options_.networks.end() ? nullptr : it->second;
-}
-
-Node::PodPtr Node::Find(const std::string& uid) const {
-  const auto it = pods_.find(uid);
-  return it == pods_.end() ? nullptr : it->second;
+  return pod.state && pod.state->alive && pod.ip.empty() && context_.HasOwnAddress(pod);
 }
 
 runtime::Runtime* Node::RuntimeFor(const corev1::Pod& pod) const {
@@ -284,7 +244,7 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
   if (now != nullptr && before != nullptr && before->meta().uid() != uid) {
     // Replaced under the same name between two looks.
     if (const PodPtr old = Find(before->meta().uid())) OnForgotten(*old, before);
-    UnfollowVolumes(before->meta().uid());
+    volumes_.Unfollow(before->meta().uid());
     Sync(before->meta().uid());
   }
   PodPtr& pod = pods_[uid];
@@ -302,7 +262,8 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (pod->runtime == nullptr) pod->runtime = RuntimeFor(typed);
     if (pod->ip.empty()) pod->ip = typed.status().pod_ip();
     // The previous kubelet may have started the pod and died before it wrote a status.
-    if (pod->ip.empty() && pod->state && pod->runtime->name() != "fake" && !HasOwnAddress(*pod)) {
+    if (pod->ip.empty() && pod->state && pod->runtime->RunsProcesses() &&
+        !context_.HasOwnAddress(*pod)) {
       pod->ip = options_.host_ip;
     }
     if (pod->runtime == nullptr && before == nullptr) {
@@ -310,31 +271,36 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
           absl::StrCat("no runtime on this node for RuntimeClass \"",
                        typed.spec().runtime_class_name(), "\""));
     }
-    if (before == nullptr && !IsTerminal(typed)) {
-      if (!typed.status().has_start_time()) pod->first_seen = loop_->clock().Monotonic();
-      Admit(uid, *pod);
-      for (const std::string& field : UnsupportedFields(typed)) {
-        Say(*pod, "Warning", "UnsupportedField", field);
-      }
-      FollowVolumes(uid, *pod);
-      pod->stale_volumes = pod->state.has_value();  // While no manager looked.
-      if (options_.lightweight && uv_loop_ != nullptr && !std::exchange(pod->busy, true)) {
-        PodStartQueue::Add(uv_loop_, [this, alive = alive_, uid = uid, waiting = pod] {
-          waiting->busy = false;
-          if (*alive) Look(uid);
-        });
-      }
-    }
+    if (before == nullptr && !IsTerminal(typed)) OnNewPod(uid, pod);
     if (before != nullptr) {
       ForgetOldImages(before->As<corev1::Pod>(), typed, &pod->memory);
       if (ShowsPodFields(typed.spec()) && FieldsChanged(*before, *now)) pod->stale_volumes = true;
+      limitations_.OnPodChanged(*before, *pod);
     }
   } else {
     OnForgotten(*pod, before);
-    UnfollowVolumes(uid);
+    volumes_.Unfollow(uid);
   }
   Sync(uid);
   LookAtDeferred(uid);
+}
+
+void Node::OnNewPod(const std::string& uid, const PodPtr& pod) {
+  const auto& typed = pod->object->As<corev1::Pod>();
+  if (!typed.status().has_start_time()) pod->reporting.first_seen = loop_->clock().Monotonic();
+  Admit(uid, *pod);
+  limitations_.Admit(uid, *pod);
+  for (const std::string& field : UnsupportedFields(typed)) {
+    Say(*pod, "Warning", "UnsupportedField", field);
+  }
+  volumes_.Follow(uid, *pod);
+  pod->stale_volumes = pod->state.has_value();  // While no manager looked.
+  if (options_.lightweight && uv_loop_ != nullptr && !std::exchange(pod->busy, true)) {
+    PodStartQueue::Add(uv_loop_, [this, alive = alive_, uid = uid, waiting = pod] {
+      waiting->busy = false;
+      if (*alive) Look(uid);
+    });
+  }
 }
 
 void Node::OnForgotten(Pod& pod, const api::ObjectPtr& last) {
@@ -401,10 +367,11 @@ void Node::RunAction(const std::string& uid, std::function<absl::Status()> work,
   // A network file system or a large volume may block for long, which must not delay other pods.
   // Neither must a teardown, which waits for RCU grace periods and for the disk.
   const bool own_thread =
-      (tears_down && pod->runtime->name() != "fake") ||
+      (tears_down && pod->runtime->RunsProcesses()) ||
       (pod->object != nullptr && HasStorageVolumes(pod->object->As<corev1::Pod>().spec()));
-  const bool has_shim = pod->runtime->name() == "linux" || pod->runtime->name() == "process";
-  CountedPool& pool = own_thread ? slow_actions_pool_ : has_shim ? shim_actions_pool_ : pool_;
+  CountedPool& pool = own_thread                 ? slow_actions_pool_
+                      : pod->runtime->HasShims() ? shim_actions_pool_
+                                                 : pool_;
   pool.Run([this, alive = alive_, loop = loop_, uid, runtime = pod->runtime, work = std::move(work),
             then = std::move(then)] {
     absl::Status status = work();
@@ -418,7 +385,7 @@ void Node::RunAction(const std::string& uid, std::function<absl::Status()> work,
       done->state.reset();
       if (state.ok()) done->state = *state;
       CountEnds(*done);
-      EndFollowers(uid, *done);
+      logs_.EndFollowers(uid, *done);
       then(status);
       NoteStarts(uid, before);
       if (!done->busy) Look(uid);
@@ -437,25 +404,6 @@ void Node::Pause(const std::string& uid, absl::Duration time) {
     again->busy = again->paused = false;
     Look(uid);
   });
-}
-
-void Node::Say(const Pod& pod, absl::string_view type, absl::string_view reason,
-               const std::string& message, const std::string& container) {
-  if (pod.object == nullptr || (options_.lightweight && type == "Normal")) return;
-  std::string path;
-  if (!container.empty()) {
-    const corev1::PodSpec& spec = pod.object->As<corev1::Pod>().spec();
-    const char* list = "containers";
-    for (const corev1::Container& each : spec.init_containers()) {
-      if (each.name() == container) list = "initContainers";
-    }
-    for (const corev1::EphemeralContainer& each : spec.ephemeral_containers()) {
-      if (each.ephemeral_container_common().name() == container) list = "ephemeralContainers";
-    }
-    path = absl::StrCat("spec.", list, "{", container, "}");
-  }
-  // As long as an event's message may be.
-  events_.Record(*pod.object, type, reason, message.substr(0, kMaxMessage), path);
 }
 
 // Ends in a row make the pauses between restarts longer; ten minutes of running make up for them.
@@ -491,12 +439,15 @@ void Node::CountEnds(Pod& pod) {
 void Node::Sync(const std::string& uid) {
   const PodPtr pod = Find(uid);
   if (pod == nullptr || !running_ || pod->busy) return;  // At its end the action comes back here.
+  if (pod->awaits_admission) return;
   if (pod->wake != 0) loop_->Cancel(pod->wake);
   pod->wake = 0;
   if (pod->object == nullptr) {
     if (pod->runtime == nullptr ||
-        (pod->removed && (pod->detached || NetworkOf(*pod->runtime) == nullptr))) {
+        (pod->removed && (pod->detached || context_.NetworkOf(*pod->runtime) == nullptr))) {
       CancelTimers(*pod);
+      probes_.Forget(uid);
+      volumes_.Forget(uid);
       pods_.erase(uid);
       return;
     }
@@ -507,17 +458,17 @@ void Node::Sync(const std::string& uid) {
     return Act(uid, remove);
   }
   if (pod->runtime == nullptr) {
-    if (pod->object->meta().has_deletion_timestamp()) FinishRemoval(uid);
+    if (pod->object->meta().has_deletion_timestamp()) pod_status_.DeleteObject(uid);
     return;
   }
   // Its object stays until the API has answered, which may take a while; longer where a finalizer
   // holds it, and then it says how its containers have ended.
   if (pod->removed) {
-    if (!pod->object->meta().finalizers().empty()) WriteStatus(uid);
-    return FinishRemoval(uid);
+    if (!pod->object->meta().finalizers().empty()) pod_status_.Write(uid);
+    return pod_status_.DeleteObject(uid);
   }
   Judge(uid, *pod);
-  UpdateProbers(uid, *pod);  // First: what has not started yet holds others back.
+  probes_.Update(uid, *pod);  // First: what has not started yet holds others back.
   const absl::Time now = loop_->clock().Now();
   PodPlan plan = PlanPod(pod->object->As<corev1::Pod>(), pod->state, pod->memory, now);
   if (plan.action == PodPlan::Action::kStartContainer && LacksNetwork(*pod)) {
@@ -532,17 +483,17 @@ void Node::Sync(const std::string& uid) {
           "Pod was active on the node longer than the specified deadline");
     }
   }
-  if (!DelaysStatus(uid, *pod, plan)) WriteStatus(uid);
+  if (!pod_status_.Delays(uid, *pod, plan)) pod_status_.Write(uid);
   // How it ended must be said first: after that nobody knows. The answer leads back here.
-  if (plan.action == PodPlan::Action::kRemove && pod->writing) return;
+  if (plan.action == PodPlan::Action::kRemove && pod->reporting.writing) return;
   if (plan.wake_at < absl::InfiniteFuture()) {
     pod->wake =
-        loop_->PostAfter(plan.wake_at - now + absl::Milliseconds(1), [this, uid] { Sync(uid); });
+        loop_->PostByWallClock(plan.wake_at + absl::Milliseconds(1), [this, uid] { Sync(uid); });
   }
   // Nothing of it is here any more: only the API must still hear so.
-  if (plan.action == PodPlan::Action::kRemove && pod->removed) return FinishRemoval(uid);
+  if (plan.action == PodPlan::Action::kRemove && pod->removed) return pod_status_.DeleteObject(uid);
   if (plan.action != PodPlan::Action::kNone) return Act(uid, plan);
-  if (pod->stale_volumes && pod->state && pod->state->alive) RefreshVolumes(uid);
+  if (pod->stale_volumes && pod->state && pod->state->alive) volumes_.Refresh(uid);
 }
 
 std::string Node::VolumesDir(const std::string& uid) const {
@@ -551,12 +502,14 @@ std::string Node::VolumesDir(const std::string& uid) const {
 
 PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   PodPlaces places;
-  const absl::string_view runtime = pod.runtime == nullptr ? "" : pod.runtime->name();
-  if (runtime != "fake") places.volumes_dir = VolumesDir(uid);
-  places.on_host = runtime == "process";
-  if (runtime == "linux" || places.on_host) places.files_dir = VolumesDir(uid) + "/..files";
+  const runtime::Runtime* const runtime = pod.runtime;
+  if (runtime == nullptr || runtime->RunsProcesses()) places.volumes_dir = VolumesDir(uid);
+  places.on_host = runtime != nullptr && runtime->UsesHostFileSystem();
+  if (places.on_host || (runtime != nullptr && runtime->UsesImages())) {
+    places.files_dir = VolumesDir(uid) + "/..files";
+  }
   places.host_resolvers =
-      Rootless() && !places.files_dir.empty() && NetworkOf(*pod.runtime) == nullptr;
+      Rootless() && !places.files_dir.empty() && context_.NetworkOf(*pod.runtime) == nullptr;
   places.local_path_dir = LocalPathDir(options_.state_dir);
   places.log_dir = absl::StrCat(options_.state_dir, "/logs/", uid);
   places.node_name = options_.name;
@@ -572,101 +525,17 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   return places;
 }
 
-// The last word on a deleted pod is the node's: its object goes.
-void Node::FinishRemoval(const std::string& uid) {
-  const PodPtr pod = Find(uid);
-  if (pod == nullptr || pod->object == nullptr) return;
-  if (pod->writing) return;  // Said again when the write is done.
-  if (pod->gone) {
-    pod->object = nullptr;
-    return Sync(uid);
-  }
-  client::Write write = client::Write::Delete(*pod->object);
-  write.grace_period_seconds = 0;
-  std::vector<client::Write> writes;
-  writes.push_back(std::move(write));
-  pod->writing = true;
-  client_->Commit(client::By("kubelet", std::move(writes)), loop_,
-                  [this, alive = alive_, uid](absl::StatusOr<client::WriteResult> result) {
-                    if (!*alive) return;
-                    if (const PodPtr done = Find(uid)) done->writing = false;
-                    if (!running_) return LastWord();
-                    if (result.ok() || absl::IsNotFound(result.status())) return;
-                    logger_.Warning("cannot delete pod %s: %s", uid, result.status().message());
-                    loop_->PostAfter(absl::Seconds(1), [this, alive, uid] {
-                      if (*alive && running_) FinishRemoval(uid);
-                    });
-                  });
-}
-
-// Says what has changed, one write at a time; a conflict is answered by the newer object coming in.
-void Node::WriteStatus(const std::string& uid) {
-  const PodPtr pod = Find(uid);
-  if (pod->writing || pod->object == nullptr || pod->gone) return;
-  const auto& typed = pod->object->As<corev1::Pod>();
-  StatusInputs inputs;
-  inputs.state = pod->state;
-  inputs.memory = &pod->memory;
-  inputs.ready = pod->ready;
-  inputs.pod_ip = pod->ip;
-  inputs.host_ip = options_.host_ip;
-  inputs.now = loop_->clock().Now();
-  inputs.start_time = pod->start_time;
-  corev1::PodStatus status = MakeStatus(typed, inputs);
-  if (status.phase() != "Pending") RecordPodStart(*pod);
-  // Fields that are set to nothing are no news: the API does not keep them.
-  if (api::LooksSame(status, typed.status()) ||
-      google::protobuf::util::MessageDifferencer::Equivalent(status, typed.status())) {
-    return;
-  }
-  const uint64_t base = pod->object->revision();
-  auto changed = std::make_unique<corev1::Pod>();
-  *changed->mutable_metadata() = typed.metadata();
-  *changed->mutable_spec() = typed.spec();
-  *changed->mutable_status() = std::move(status);
-  std::vector<client::Write> writes;
-  writes.push_back(client::Write::Update(std::move(changed), "status"));
-  pod->writing = true;
-  client_->Commit(
-      client::By("kubelet", std::move(writes)), loop_,
-      [this, alive = alive_, uid, base](absl::StatusOr<client::WriteResult> result) {
-        if (!*alive) return;
-        const PodPtr done = Find(uid);
-        if (done == nullptr) return;
-        done->writing = false;
-        if (!running_) return LastWord();
-        if (result.ok()) {
-          // Until the watch brings it, this is the newest that is known.
-          if (done->object != nullptr && !done->gone &&
-              done->object->revision() < result->objects[0]->revision()) {
-            done->object = result->objects[0];
-          }
-          Sync(uid);
-        } else if (done->removed) {
-          FinishRemoval(uid);
-        } else if (absl::IsAborted(result.status()) && done->object != nullptr &&
-                   done->object->revision() > base) {
-          Sync(uid);  // The newer object came while the write was under way.
-        } else if (!absl::IsAborted(result.status()) && !absl::IsNotFound(result.status())) {
-          logger_.Warning("cannot report pod %s: %s", uid, result.status().message());
-          loop_->PostAfter(absl::Seconds(1), [this, alive, uid] {
-            if (*alive) Sync(uid);
-          });
-        }
-      });
-}
-
 void Node::Halt() {
   running_ = false;
-  if (lease_timer_ != 0) loop_->Cancel(lease_timer_);
-  lease_timer_ = 0;
+  node_status_.Stop();
   pods_informer_.Stop();
   node_informer_.Stop();
   if (volume_deleter_ != nullptr) volume_deleter_->OnNode(nullptr);
-  followed_.clear();
+  volumes_.Stop();
+  probes_.Stop();
+  limitations_.Stop();
   for (auto& [uid, pod] : pods_) {
     CancelTimers(*pod);
-    pod->probers.clear();
     pod->pulls.clear();
   }
 }
@@ -716,25 +585,16 @@ void Node::ReportEnds() {
   }
   Notification done;
   loop_->Post([&] {
-    written_ = [&] { done.Notify(); };
     for (const auto& [uid, state] : ends) {
       const PodPtr pod = Find(uid);
       if (pod == nullptr || pod->object == nullptr) continue;
       if (pod->object->As<corev1::Pod>().spec().restart_policy() != "Always") continue;
       pod->state = state;
-      WriteStatus(uid);
+      pod_status_.Write(uid);
     }
-    LastWord();
+    pod_status_.OnFlushed([&] { done.Notify(); });
   });
   done.WaitForNotification();
-}
-
-// When stopping: tells who waits that nothing is being written any more.
-void Node::LastWord() {
-  for (const auto& [uid, pod] : pods_) {
-    if (pod->writing) return;
-  }
-  if (written_) std::exchange(written_, nullptr)();
 }
 
 absl::Status Node::RemoveAllPods() {
@@ -770,7 +630,7 @@ absl::Status Node::RemoveAllPods() {
   }
   ReportEnds();
   for (const auto& [runtime, state] : all) {
-    if (network::PodNetwork* network = NetworkOf(*runtime)) {
+    if (network::PodNetwork* network = context_.NetworkOf(*runtime)) {
       network->Detach(state.uid).IgnoreError();
     }
     // What is over holds nothing of the machine: its records and logs are its object's to keep.

@@ -124,21 +124,6 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
       ignore);
 }
 
-// At the address of a simulated pod there is nobody, or somebody else.
-HandlerTarget Node::TargetOf(const std::string& uid, const Pod& pod,
-                             const corev1::Container& container) const {
-  const bool simulated = pod.runtime->name() == "fake";
-  const bool host_network = pod.object->As<corev1::Pod>().spec().host_network();
-  return {container,
-          simulated ? "" : pod.ip,
-          uid,
-          pod.runtime,
-          &loop_->clock(),
-          host_network,
-          "",
-          pod.state ? pod.state->head_pid : 0};
-}
-
 // Runs beside the pod's other actions.
 void Node::RunHookOf(const std::string& uid, const corev1::Container& container,
                      const corev1::LifecycleHandler& hook, absl::Duration timeout,
@@ -153,7 +138,7 @@ void Node::RunHookOf(const std::string& uid, const corev1::Container& container,
     loop_->PostAfter(std::min(SleepOf(hook), timeout), [done] { done(absl::OkStatus()); });
     return;
   }
-  HandlerTarget target = TargetOf(uid, *pod, container);
+  HandlerTarget target = context_.TargetOf(uid, *pod, container);
   target.handler = &hook == &container.lifecycle().pre_stop() ? "preStop" : "postStart";
   hooks_pool_.Run([hook, target, timeout, done, loop = loop_] {
     absl::Status status = RunHook(hook, target, timeout);
@@ -187,12 +172,13 @@ void Node::Release(const std::string& uid) {
       uid,
       [this, runtime, uid] {
         absl::Status result = runtime->StopPod(uid);
-        if (network::PodNetwork* network = NetworkOf(*runtime)) result.Update(network->Detach(uid));
+        if (network::PodNetwork* network = context_.NetworkOf(*runtime))
+          result.Update(network->Detach(uid));
         result.Update(RemoveVolumes(VolumesDir(uid)));
         return result;
       },
       [this, uid](const absl::Status& status) {
-        UnfollowVolumes(uid);
+        volumes_.Unfollow(uid);
         if (status.ok()) return;
         logger_.Error("cannot give up the sandbox of pod %s: %s", uid, status.message());
         Find(uid)->memory.released = false;
@@ -222,7 +208,7 @@ void Node::Remove(const std::string& uid) {
 
 // Only once its object is gone: until then the API says that the address is this pod's.
 void Node::GiveBackAddress(const std::string& uid) {
-  network::PodNetwork* network = NetworkOf(*Find(uid)->runtime);
+  network::PodNetwork* network = context_.NetworkOf(*Find(uid)->runtime);
   RunAction(
       uid, [network, uid] { return network->Detach(uid); },
       [this, uid](const absl::Status& status) {
@@ -240,8 +226,8 @@ void Node::StartSandbox(const std::string& uid) {
   const PodPlaces places = PlacesOf(uid, *pod);
   const runtime::PodSpec spec = MakePodSpec(typed, places);
   runtime::Runtime* runtime = pod->runtime;
-  network::PodNetwork* network = spec.host_network ? nullptr : NetworkOf(*runtime);
-  auto address = std::make_shared<std::string>(runtime->name() == "fake" ? "" : options_.host_ip);
+  network::PodNetwork* network = spec.host_network ? nullptr : context_.NetworkOf(*runtime);
+  auto address = std::make_shared<std::string>(runtime->RunsProcesses() ? options_.host_ip : "");
   ResizeMemory resize = pod->memory.resize;
   if (typed.status().qos_class() == "BestEffort") resize.given.clear();  // It cannot be resized.
   const bool makes_directories = !has_pod_directories_ && !places.volumes_dir.empty();
@@ -276,45 +262,6 @@ void Node::StartSandbox(const std::string& uid) {
       });
 }
 
-void Node::FetchReferences(const api::ObjectPtr& pod, std::vector<std::string> names,
-                           std::function<void(absl::StatusOr<References>)> done) {
-  if (names.empty()) return done(References());
-  struct Gather {
-    References found;
-    absl::Status status;
-    size_t left;
-    std::function<void(absl::StatusOr<References>)> done;
-  };
-  auto gather = std::make_shared<Gather>();
-  gather->left = names.size();
-  gather->done = std::move(done);
-  for (const std::string& name : names) {
-    const auto found = [gather, name](absl::StatusOr<api::ObjectPtr> object) {
-      gather->found[name] = object.ok() ? *object : nullptr;
-      if (!absl::IsNotFound(object.status())) gather->status.Update(object.status());
-      if (--gather->left > 0) return;
-      if (!gather->status.ok()) return gather->done(gather->status);
-      gather->done(std::move(gather->found));
-    };
-    if (IsTokenReference(name)) {
-      FetchToken(pod, name, found);
-      continue;
-    }
-    if (IsStorageReference(name)) {
-      FetchStorage({client_, loop_, alive_, pod, name, options_.cluster_domain},
-                   [gather, found](absl::StatusOr<References> objects) {
-                     if (!objects.ok()) return found(objects.status());
-                     gather->found.merge(*objects);
-                     found(api::ObjectPtr());
-                   });
-      continue;
-    }
-    const bool config = absl::StartsWith(name, "configmaps/");
-    client_->Get(config ? api::ResourceOf<corev1::ConfigMap>() : api::ResourceOf<corev1::Secret>(),
-                 pod->meta().namespace_(), name.substr(name.find('/') + 1), loop_, found);
-  }
-}
-
 void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
   const PodPtr pod = Find(uid);
   pod->busy = true;
@@ -331,16 +278,17 @@ void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
     });
   };
   const auto& typed = pod->object->As<corev1::Pod>();
-  FetchReferences(
+  volumes_.FetchReferences(
       pod->object,
-      pod->runtime->name() == "process" ? ReferencesOf(MountableSpec(typed, PlacesOf(uid, *pod)))
-                                        : ReferencesOf(typed.spec()),
+      pod->runtime->UsesHostFileSystem() ? ReferencesOf(MountableSpec(typed, PlacesOf(uid, *pod)))
+                                         : ReferencesOf(typed.spec()),
       [this, alive = alive_, object = pod->object, launch,
        restarts = plan.attempt > 0](const absl::StatusOr<References>& references) {
         if (!*alive || !restarts || !absl::IsUnavailable(references.status())) {
           return launch(references);
         }
-        FetchReferences(object, ReferencesForRestart(object->As<corev1::Pod>().spec()), launch);
+        volumes_.FetchReferences(object, ReferencesForRestart(object->As<corev1::Pod>().spec()),
+                                 launch);
       });
 }
 
@@ -354,7 +302,7 @@ void Node::Postpone(const std::string& uid, const absl::Status& why) {
 void Node::FetchServices(const std::string& uid,
                          std::function<void(absl::StatusOr<Variables>)> done) {
   const PodPtr pod = Find(uid);
-  if (pod == nullptr || pod->object == nullptr || pod->runtime->name() == "fake") {
+  if (pod == nullptr || pod->object == nullptr || !pod->runtime->RunsProcesses()) {
     return done(Variables());
   }
   const auto& spec = pod->object->As<corev1::Pod>().spec();
@@ -454,7 +402,7 @@ void Node::OnStartResult(const std::string& uid, const PodPlan& plan, const absl
   if (absl::IsNotFound(status) && pod->state && pod->state->alive && BeginPull(uid, plan)) return;
   if (IsDeviceShortage(status)) {
     Say(*pod, "Normal", "WaitingForDevices", std::string(status.message()), plan.container);
-    WriteStatus(uid);
+    pod_status_.Write(uid);
     return Pause(uid, kDeviceRetry);
   }
   if (!status.ok()) return OnStartFailure(uid, plan, status);

@@ -12,7 +12,7 @@ void Node::Admit(const std::string& uid, Pod& pod) {
   }
   const api::ObjectPtr known = node_informer_.Get("/" + options_.name);
   if (pod.state || typed.status().has_start_time() || known == nullptr) return;
-  if (RejectsForPressure(pod)) return;
+  if (evictor_.RejectsForPressure(pod)) return;
   if (!RefusalBy(known->As<corev1::Node>(), typed, OthersThan(uid))) return;
   // What is known of the node may be older than what the scheduler knew.
   pod.busy = true;
@@ -29,9 +29,9 @@ void Node::JudgeAgain(const std::string& uid, const api::ObjectPtr& node) {
   pod->busy = false;
   if (pod->object != nullptr) {
     const auto now = node->CopyAs<corev1::Node>();
-    Describe(now.get());
-    std::optional<Refusal>& refusal = pod->memory.refusal;
-    refusal = RefusalBy(*now, pod->object->As<corev1::Pod>(), OthersThan(uid));
+    node_status_.Describe(now.get());
+    const auto refusal = RefusalBy(*now, pod->object->As<corev1::Pod>(), OthersThan(uid));
+    if (refusal) pod->memory.refusal = refusal;
     if (refusal) Say(*pod, "Warning", refusal->reason, refusal->message);
   }
   Look(uid);

@@ -29,7 +29,7 @@ absl::Status CheckStoredImage(const runtime::ImageStore& store, const corev1::Co
 
 }  // namespace
 
-struct Node::ImagePull {
+struct ImagePull {
   std::string image;
   bool done = false;
   bool asked_registry = false;
@@ -75,29 +75,30 @@ bool Node::BeginPull(const std::string& uid, const PodPlan& plan) {
   for (const corev1::LocalObjectReference& secret : typed.spec().image_pull_secrets()) {
     if (!secret.name().empty()) names.push_back("secrets/" + secret.name());
   }
-  FetchReferences(pod->object, names,
-                  [this, alive = alive_, uid, plan, names,
-                   weak = std::weak_ptr(pull)](const absl::StatusOr<References>& found) {
-                    if (!*alive || weak.expired() || !running_) return;
-                    const PodPtr now = Find(uid);
-                    if (now == nullptr || now->object == nullptr) return;
-                    std::vector<api::ObjectPtr> secrets;
-                    std::vector<std::string> missing;
-                    for (const std::string& name : names) {
-                      if (found.ok() && found->at(name) != nullptr) {
-                        secrets.push_back(found->at(name));
-                      } else {
-                        missing.push_back(name.substr(name.find('/') + 1));
-                      }
-                    }
-                    if (!missing.empty()) {
-                      Say(*now, "Warning", "FailedToRetrieveImagePullSecret",
-                          absl::StrCat("Unable to retrieve some image pull secrets (",
-                                       absl::StrJoin(missing, ", "),
-                                       "); attempting to pull the image may not succeed."));
-                    }
-                    RunPull(uid, plan, secrets);
-                  });
+  volumes_.FetchReferences(
+      pod->object, names,
+      [this, alive = alive_, uid, plan, names,
+       weak = std::weak_ptr(pull)](const absl::StatusOr<References>& found) {
+        if (!*alive || weak.expired() || !running_) return;
+        const PodPtr now = Find(uid);
+        if (now == nullptr || now->object == nullptr) return;
+        std::vector<api::ObjectPtr> secrets;
+        std::vector<std::string> missing;
+        for (const std::string& name : names) {
+          if (found.ok() && found->at(name) != nullptr) {
+            secrets.push_back(found->at(name));
+          } else {
+            missing.push_back(name.substr(name.find('/') + 1));
+          }
+        }
+        if (!missing.empty()) {
+          Say(*now, "Warning", "FailedToRetrieveImagePullSecret",
+              absl::StrCat("Unable to retrieve some image pull secrets (",
+                           absl::StrJoin(missing, ", "),
+                           "); attempting to pull the image may not succeed."));
+        }
+        RunPull(uid, plan, secrets);
+      });
   return true;
 }
 
@@ -159,7 +160,7 @@ void Node::RunPull(const std::string& uid, const PodPlan& plan,
 
 void Node::FinishPull(Pod& pod, const corev1::Container& container) {
   const auto pull = pod.pulls.extract(container.name());
-  if (pod.runtime->name() != "linux" || (pull && pull.mapped()->asked_registry)) return;
+  if (!pod.runtime->UsesImages() || (pull && pull.mapped()->asked_registry)) return;
   Say(pod, "Normal", "Pulled",
       absl::StrCat("Container image \"", container.image(),
                    "\" already present on machine and can be accessed by the pod"),

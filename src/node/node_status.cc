@@ -1,4 +1,5 @@
-// Node's own object and lease: that the node exists, what it has, that it lives.
+#include "node/node_status.h"
+
 #include <sys/utsname.h>
 
 #include <fstream>
@@ -7,10 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "api/conditions.h"
+#include "api/host_limitations.h"
 #include "api/quantity.h"
 #include "api/time.h"
+#include "base/architecture.h"
 #include "node/device_assignment.h"
-#include "node/node.h"
 
 namespace skiff::node {
 namespace {
@@ -50,7 +52,7 @@ const corev1::NodeSystemInfo& SystemInfo() {
     out.set_container_runtime_version("skiff://0.1.0");
     out.set_kubelet_version("v1.35.0");
     out.set_operating_system("linux");
-    out.set_architecture("amd64");
+    out.set_architecture(kArchitecture);
     return out;
   }();
   return info;
@@ -78,19 +80,33 @@ void GiveTo(const api::Object& node, metav1::ObjectMeta* lease) {
   owner->set_uid(node.meta().uid());
 }
 
+// An operator has changed how much there is of an extended resource ("example.com/dongle"), and
+// pods are still offered what there was.
+bool HasNewCapacity(const corev1::NodeStatus& status) {
+  const auto extended = [](const auto& amounts) {
+    std::map<std::string, std::string> out;
+    for (const auto& [name, amount] : amounts) {
+      if (absl::StrContains(name, "/")) out[name] = amount.string();
+    }
+    return out;
+  };
+  return extended(status.capacity()) != extended(status.allocatable());
+}
+
 }  // namespace
 
 void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* node) {
   auto& labels = *node->mutable_metadata()->mutable_labels();
   labels["kubernetes.io/hostname"] = options.name;
   labels["kubernetes.io/os"] = "linux";
-  labels["kubernetes.io/arch"] = "amd64";
+  labels["kubernetes.io/arch"] = kArchitecture;
   labels["beta.kubernetes.io/os"] = "linux";  // Charts from before 1.14 ask for these two.
-  labels["beta.kubernetes.io/arch"] = "amd64";
+  labels["beta.kubernetes.io/arch"] = kArchitecture;
   for (const auto& [key, value] : options.labels) labels[key] = value;
   for (const auto& [key, value] : options.annotations) {
     (*node->mutable_metadata()->mutable_annotations())[key] = value;
   }
+  api::SetMissingFeatures(options.missing_features, node->mutable_metadata());
   if (!options.pod_cidr.empty()) {
     node->mutable_spec()->set_pod_cidr(options.pod_cidr);
     node->mutable_spec()->clear_pod_cidrs();
@@ -123,51 +139,84 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
   SetCondition("Ready", true, "KubeletReady", "kubelet is posting ready status", now, status);
 }
 
-void Node::Register() {
+void NodeStatusWriter::OnNode(const api::ObjectPtr& before, const api::ObjectPtr& now) {
+  // Deleted by somebody: this node still exists.
+  if (node_.running && node_.node_informer.synced() && now == nullptr &&
+      (before != nullptr || !found_)) {
+    Register();
+  } else if (now != nullptr && before == nullptr) {
+    found_ = true;
+    // Who goes on from another has nothing new to say.
+    if (!node_.options.memory.has_value()) ReportNode(now);
+    if (lease_timer_ == 0) RenewLease();  // It names the node as its owner.
+  } else if (now != nullptr && node_.running && !full_ &&
+             HasNewCapacity(now->As<corev1::Node>().status())) {
+    ReportNode(now);
+  }
+}
+
+void NodeStatusWriter::Resume(const NodeMemory& memory) {
+  pressures_ = memory.pressures;
+  full_ = memory.full;
+  RenewLeaseAfter(memory.until_lease);
+}
+
+void NodeStatusWriter::Save(NodeMemory* memory) const {
+  memory->until_lease =
+      std::max(absl::ZeroDuration(), lease_due_ - node_.loop->clock().Monotonic());
+  memory->pressures = pressures_;
+  memory->full = full_;
+}
+
+void NodeStatusWriter::Stop() {
+  if (lease_timer_ != 0) node_.loop->Cancel(std::exchange(lease_timer_, 0));
+}
+
+void NodeStatusWriter::Register() {
   auto node = std::make_unique<corev1::Node>();
-  node->mutable_metadata()->set_name(options_.name);
+  node->mutable_metadata()->set_name(node_.options.name);
   Describe(node.get());
   std::vector<client::Write> writes;
   writes.push_back(client::Write::Create(std::move(node)));
   ++reports_;
-  client_->Commit(client::By("kubelet", std::move(writes)), loop_,
-                  [this, alive = alive_](absl::StatusOr<client::WriteResult> result) {
-                    if (!*alive) return;
-                    --reports_;
-                    if (result.ok() || absl::IsAlreadyExists(result.status())) return;
-                    logger_.Warning("cannot register: %s", result.status().message());
-                    loop_->PostAfter(absl::Seconds(1), [this, alive] {
-                      if (*alive && running_) Register();
-                    });
-                  });
+  node_.client->Commit(client::By("kubelet", std::move(writes)), node_.loop,
+                       [this, alive = node_.alive](absl::StatusOr<client::WriteResult> result) {
+                         if (!*alive) return;
+                         --reports_;
+                         if (result.ok() || absl::IsAlreadyExists(result.status())) return;
+                         node_.logger.Warning("cannot register: %s", result.status().message());
+                         node_.loop->PostAfter(absl::Seconds(1), [this, alive] {
+                           if (*alive && node_.running) Register();
+                         });
+                       });
 }
 
-void Node::ReportNode(const api::ObjectPtr& current) {
+void NodeStatusWriter::ReportNode(const api::ObjectPtr& current) {
   auto node = current->CopyAs<corev1::Node>();
   Describe(node.get());
   std::vector<client::Write> writes;
   writes.push_back(client::Write::Update(std::move(node), "status"));
   ++reports_;
-  client_->Commit(client::By("kubelet", std::move(writes)), loop_,
-                  [this, alive = alive_](absl::StatusOr<client::WriteResult> result) {
-                    if (!*alive) return;
-                    --reports_;
-                    if (result.ok()) return;
-                    loop_->PostAfter(absl::Milliseconds(200), [this, alive] {
-                      if (!*alive || !running_) return;
-                      const auto again = node_informer_.Get("/" + options_.name);
-                      if (again != nullptr) ReportNode(again);
-                    });
-                  });
+  node_.client->Commit(client::By("kubelet", std::move(writes)), node_.loop,
+                       [this, alive = node_.alive](absl::StatusOr<client::WriteResult> result) {
+                         if (!*alive) return;
+                         --reports_;
+                         if (result.ok()) return;
+                         node_.loop->PostAfter(absl::Milliseconds(200), [this, alive] {
+                           if (!*alive || !node_.running) return;
+                           const auto again = node_.NodeObject();
+                           if (again != nullptr) ReportNode(again);
+                         });
+                       });
 }
 
-void Node::Describe(corev1::Node* node) const {
-  const absl::Time now = loop_->clock().Now();
+void NodeStatusWriter::Describe(corev1::Node* node) const {
+  const absl::Time now = node_.loop->clock().Now();
   const corev1::NodeStatus before =
-      shortage_seen_at_.empty() ? corev1::NodeStatus() : node->status();
-  DescribeMachine(options_, now, node);
+      evictor_.UnderPressure() ? node->status() : corev1::NodeStatus();
+  DescribeMachine(node_.options, now, node);
   corev1::NodeStatus* status = node->mutable_status();
-  DescribePressure(before, status);
+  evictor_.DescribePressure(before, status);
   for (const std::string& pressure : pressures_) {
     SetCondition(pressure.c_str(), true, "Injected", "a fault was injected", now, status);
   }
@@ -177,7 +226,7 @@ void Node::Describe(corev1::Node* node) const {
   }
 }
 
-void Node::SetPressure(const std::string& condition, bool holds) {
+void NodeStatusWriter::SetPressure(const std::string& condition, bool holds) {
   if (holds) {
     pressures_.insert(condition);
   } else {
@@ -186,52 +235,51 @@ void Node::SetPressure(const std::string& condition, bool holds) {
   ReportAgain();
 }
 
-void Node::SetFull(bool full) {
+void NodeStatusWriter::SetFull(bool full) {
   full_ = full;
   ReportAgain();
 }
 
-void Node::ReportAgain() {
-  const api::ObjectPtr known = node_informer_.Get("/" + options_.name);
-  if (running_ && known != nullptr) ReportNode(known);
+void NodeStatusWriter::ReportAgain() {
+  const api::ObjectPtr known = node_.NodeObject();
+  if (node_.running && known != nullptr) ReportNode(known);
 }
 
-void Node::RenewLeaseAfter(absl::Duration time) {
-  lease_due_ = loop_->clock().Monotonic() + time;
-  lease_timer_ = loop_->PostAfter(time, [this] { RenewLease(); });
+void NodeStatusWriter::RenewLeaseAfter(absl::Duration time) {
+  lease_due_ = node_.loop->clock().Monotonic() + time;
+  lease_timer_ = node_.loop->PostAfter(time, [this] { RenewLease(); });
 }
 
-void Node::RenewLease() {
-  if (!running_) return;
+void NodeStatusWriter::RenewLease() {
+  if (!node_.running) return;
   // Who did not hear from it may have called it dead; it lives.
-  const api::ObjectPtr known = node_informer_.Get("/" + options_.name);
+  const api::ObjectPtr known = node_.NodeObject();
   if (known != nullptr && !IsReady(known->As<corev1::Node>())) ReportNode(known);
-  RenewLeaseAfter(options_.lightweight ? 2 * kRenewEvery : kRenewEvery);
-  RotateLogs();  // With it, so that an idle node wakes up once.
-  MeasureDisks();
-  CollectImages();
-  client_->Get(api::ResourceOf<coordinationv1::Lease>(), "kube-node-lease", options_.name, loop_,
-               [this, alive = alive_, known](absl::StatusOr<api::ObjectPtr> found) {
-                 if (!*alive || !running_) return;
-                 const absl::Time now = loop_->clock().Now();
-                 std::unique_ptr<coordinationv1::Lease> lease;
-                 if (found.ok()) {
-                   lease = (*found)->CopyAs<coordinationv1::Lease>();
-                 } else {
-                   lease = std::make_unique<coordinationv1::Lease>();
-                   lease->mutable_metadata()->set_name(options_.name);
-                   lease->mutable_metadata()->set_namespace_("kube-node-lease");
-                 }
-                 if (known != nullptr) GiveTo(*known, lease->mutable_metadata());
-                 lease->mutable_spec()->set_holder_identity(options_.name);
-                 lease->mutable_spec()->set_lease_duration_seconds(kLeaseSeconds);
-                 *lease->mutable_spec()->mutable_renew_time() = api::MakeMicroTime(now);
-                 std::vector<client::Write> writes;
-                 writes.push_back(found.ok() ? client::Write::Update(std::move(lease))
-                                             : client::Write::Create(std::move(lease)));
-                 client_->Commit(client::By("kubelet", std::move(writes)), loop_,
-                                 [](absl::StatusOr<client::WriteResult>) {});
-               });
+  RenewLeaseAfter(node_.options.lightweight ? 2 * kRenewEvery : kRenewEvery);
+  on_heartbeat_();
+  node_.client->Get(api::ResourceOf<coordinationv1::Lease>(), "kube-node-lease", node_.options.name,
+                    node_.loop,
+                    [this, alive = node_.alive, known](absl::StatusOr<api::ObjectPtr> found) {
+                      if (!*alive || !node_.running) return;
+                      const absl::Time now = node_.loop->clock().Now();
+                      std::unique_ptr<coordinationv1::Lease> lease;
+                      if (found.ok()) {
+                        lease = (*found)->CopyAs<coordinationv1::Lease>();
+                      } else {
+                        lease = std::make_unique<coordinationv1::Lease>();
+                        lease->mutable_metadata()->set_name(node_.options.name);
+                        lease->mutable_metadata()->set_namespace_("kube-node-lease");
+                      }
+                      if (known != nullptr) GiveTo(*known, lease->mutable_metadata());
+                      lease->mutable_spec()->set_holder_identity(node_.options.name);
+                      lease->mutable_spec()->set_lease_duration_seconds(kLeaseSeconds);
+                      *lease->mutable_spec()->mutable_renew_time() = api::MakeMicroTime(now);
+                      std::vector<client::Write> writes;
+                      writes.push_back(found.ok() ? client::Write::Update(std::move(lease))
+                                                  : client::Write::Create(std::move(lease)));
+                      node_.client->Commit(client::By("kubelet", std::move(writes)), node_.loop,
+                                           [](absl::StatusOr<client::WriteResult>) {});
+                    });
 }
 
 }  // namespace skiff::node

@@ -76,6 +76,8 @@ struct PodMemory {
   std::optional<std::string> eviction;  // Why it has to go, though it runs (DiskExcess).
   std::optional<Refusal> refusal;       // Of the node, when it came (RefusalBy).
   bool evicted_for_pressure = false;    // The node, not the pod, is the cause of `eviction`.
+  // What the pod asks for and the host cannot provide, a line each. Nothing until it is checked.
+  std::optional<std::string> unmet_requests;
 };
 
 // The pod asks for other images than it did: what became of the old ones says nothing of these, and

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "api/conditions.h"
 #include "api/containers.h"
+#include "api/host_limitations.h"
 #include "api/time.h"
 #include "node/pod_refusal.h"
 #include "node/resize.h"
@@ -338,8 +339,15 @@ void SetConditions(const corev1::Pod& pod, const StatusInputs& inputs,
   SetCondition(pod, "ContainersReady", ready, why, message, inputs.now, out);
   SetCondition(pod, "PodScheduled", true, "", "", inputs.now, out);
   if (!over) SetResizeCondition(pod, inputs, out);
+  const std::optional<std::string>& unmet = inputs.memory->unmet_requests;
+  if (unmet && !unmet->empty()) {
+    SetCondition(pod, api::kHostLimitationCondition, true, "", "", inputs.now, out);
+    out->mutable_conditions()->rbegin()->set_reason(kHostLimitationReason);
+    out->mutable_conditions()->rbegin()->set_message(*unmet);
+  }
   for (const corev1::PodCondition& condition : pod.status().conditions()) {
     if (absl::StartsWith(condition.type(), "PodResize")) continue;
+    if (unmet && condition.type() == api::kHostLimitationCondition) continue;
     const bool own = std::any_of(
         out->conditions().begin(), out->conditions().end(),
         [&](const corev1::PodCondition& mine) { return mine.type() == condition.type(); });

@@ -13,6 +13,7 @@
 #include "absl/strings/strip.h"
 #include "base/status.h"
 #include "node/resize.h"
+#include "node/volumes.h"
 #include "runtime/linux/records.h"
 
 namespace skiff::node {
@@ -47,9 +48,7 @@ absl::Status KeepResizeRecord(const std::string& volumes_dir, const ResizeMemory
   for (const auto& [name, attempt] : resize.ended) fields["ended/" + name] = absl::StrCat(attempt);
   // A new pod has no earlier record to replace.
   if (fields.empty() && access(volumes_dir.c_str(), F_OK) != 0) return absl::OkStatus();
-  if (mkdir(volumes_dir.c_str(), 0700) != 0 && errno != EEXIST) {
-    return ErrnoStatus(errno, volumes_dir);
-  }
+  SKIFF_RETURN_IF_ERROR(MakeVolumesDir(volumes_dir));
   return runtime::WriteRecord(volumes_dir + kResizeFile, runtime::FormatFields(fields));
 }
 

@@ -326,9 +326,8 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
       !places.on_host || !std::all_of(volumes.begin(), volumes.end(), [&](const auto& volume) {
         return IsUnmountableTokenVolume(pod, places, volume);
       });
-  // For no one but root and the pod: there are Secrets in it.
   if (needs_dir && !places.volumes_dir.empty()) {
-    SKIFF_RETURN_IF_ERROR(MakeDir(places.volumes_dir, 0700));
+    SKIFF_RETURN_IF_ERROR(MakeVolumesDir(places.volumes_dir));
   }
   const std::set<std::string> mounted = MountedVolumes(pod.spec());
   for (const corev1::Volume& volume : pod.spec().volumes()) {
@@ -389,6 +388,8 @@ absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source) {
   }
   return absl::OkStatus();
 }
+
+absl::Status MakeVolumesDir(const std::string& dir) { return MakeDir(dir, 0700); }
 
 bool IsMountFailure(const absl::Status& status) {
   return status.GetPayload(kMountFailure).has_value();

@@ -25,6 +25,9 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
                                                                const PodPlaces& places,
                                                                const References& references);
 
+// Creates the directory of a pod's volumes and records. It is private, because it holds Secrets.
+absl::Status MakeVolumesDir(const std::string& dir);
+
 bool IsMountFailure(const absl::Status& status);
 
 // Creates the path if its type asks for that, and checks that it has that type.

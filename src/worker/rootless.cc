@@ -107,6 +107,34 @@ std::string RootlessHost::HostAddress() {
   return address != 0 ? FormatIpv4(address) : "127.0.0.1";
 }
 
+std::vector<MissingFeature> RootlessHost::MissingFeatures() const {
+  constexpr char kNeedsRoot[] = "run Skiff as root";
+  std::vector<MissingFeature> out = {
+      {kMemoryVolumesFeature, "an ordinary user cannot mount a tmpfs for a pod", kNeedsRoot},
+      {kPrivilegedFeature,
+       "without root a container has no devices of the host, and capabilities only in its own "
+       "user namespace",
+       kNeedsRoot},
+      {kPublishedPortsFeature,
+       "without root, host ports, node ports, load balancers and Ingresses are not published",
+       "use `kubectl port-forward`, or run Skiff as root"}};
+  if (user_ == nullptr) {
+    out.push_back({kUserNamespacesFeature,
+                   "containers cannot run, and process pods have no volumes",
+                   runtime::UserNamespaceRemedy()});
+  } else if (user_->ids <= 1) {
+    out.push_back({kSubordinateIdsFeature, "all files of a container have one owner",
+                   runtime::SubordinateIdsRemedy()});
+  }
+  if (network_ == nullptr) {
+    out.push_back({kPodNetworkFeature, network_check_.detail, network_check_.remedy});
+    out.push_back({kNetworkPolicyFeature, network_check_.detail, network_check_.remedy});
+  } else if (!network_check_.ok) {
+    out.push_back({kEgressFeature, network_check_.detail, network_check_.remedy});
+  }
+  return out;
+}
+
 void RootlessHost::ReportLimits(const std::string& node_name, client::Client* client,
                                 Executor* loop, const Logger& logger) const {
   std::vector<client::Write> writes;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/missing_feature.h"
 #include "client/client.h"
 #include "runtime/host_check.h"
 #include "runtime/rootless/id_mapping.h"
@@ -33,6 +34,9 @@ class RootlessHost {
 
   // The node's address, which pods on the host's network share.
   static std::string HostAddress();
+
+  // Returns what pods cannot have without root on this host, apart from resource limits.
+  std::vector<MissingFeature> MissingFeatures() const;
 
   // Logs each feature that is off with its fix, and records it as a Warning event of the node.
   // `loop` gets the API server's responses.

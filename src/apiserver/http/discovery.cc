@@ -12,6 +12,7 @@
 #include "api/custom_kind.h"
 #include "api/json_value.h"
 #include "api/resource.h"
+#include "base/architecture.h"
 
 namespace skiff::apiserver::http {
 namespace {
@@ -265,11 +266,13 @@ std::string Discovery::AggregatedJson(bool core, absl::string_view form) const {
 }
 
 std::string VersionJson() {
-  return R"({"major":"1","minor":"35","emulationMajor":"1","emulationMinor":"35",)"
-         R"("minCompatibilityMajor":"1","minCompatibilityMinor":"34",)"
-         R"("gitVersion":"v1.35.0","gitCommit":"skiff",)"
-         R"("gitTreeState":"clean","buildDate":"2026-01-01T00:00:00Z","goVersion":"none",)"
-         R"("compiler":"gcc","platform":"linux/amd64"})";
+  return absl::StrCat(
+      R"({"major":"1","minor":"35","emulationMajor":"1","emulationMinor":"35",)"
+      R"("minCompatibilityMajor":"1","minCompatibilityMinor":"34",)"
+      R"("gitVersion":"v1.35.0","gitCommit":"skiff",)"
+      R"("gitTreeState":"clean","buildDate":"2026-01-01T00:00:00Z","goVersion":"none",)"
+      R"("compiler":"gcc","platform":"linux/)",
+      kArchitecture, R"("})");
 }
 
 }  // namespace skiff::apiserver::http

@@ -1,10 +1,9 @@
-// Node's reaction to a shortage of memory, disk or PIDs: conditions, and one eviction at a time
-// (pressure.h). The node controller turns the conditions into taints.
+#include "node/evictor.h"
+
 #include "absl/strings/str_cat.h"
 #include "api/conditions.h"
 #include "node/eviction.h"
 #include "node/host_usage.h"
-#include "node/node.h"
 #include "node/stats_sampler.h"
 
 namespace skiff::node {
@@ -55,80 +54,82 @@ int64_t UsageOfScarce(PressureSignal signal, const SampledPod& pod, const PodPla
 
 }  // namespace
 
-void Node::CheckPressureLater() {
-  if (options_.eviction_thresholds.empty()) return;
-  loop_->PostAfter(kPressureCheckPeriod, [this, alive = alive_] {
-    if (*alive && running_) CheckPressure();
+void Evictor::CheckPressureLater() {
+  if (node_.options.eviction_thresholds.empty()) return;
+  node_.loop->PostAfter(kPressureCheckPeriod, [this, alive = node_.alive] {
+    if (*alive && node_.running) CheckPressure();
   });
 }
 
-void Node::CheckPressure() {
-  if (!MeasuresMachine()) {
+void Evictor::CheckPressure() {
+  if (!node_.MeasuresMachine()) {
     client::NodeStats stats;
-    stats.memory_bytes = {options_.memory_bytes, options_.memory_bytes};
-    for (const SampledPod& pod : PodsWithRunningContainers()) {
+    stats.memory_bytes = {node_.options.memory_bytes, node_.options.memory_bytes};
+    for (const SampledPod& pod : node_.PodsWithRunningContainers()) {
       const int64_t used = UsageOfScarce(PressureSignal::kMemory, pod, {});
       stats.memory_bytes->available = std::max<int64_t>(0, stats.memory_bytes->available - used);
     }
-    return OnShortages(FindShortages(options_.eviction_thresholds, stats));
+    return OnShortages(FindShortages(node_.options.eviction_thresholds, stats));
   }
-  pool_.Run([this, alive = alive_] {
+  pool_->Run([this, alive = node_.alive] {
     client::NodeStats stats;
-    ReadHostUsage(options_.state_dir, &stats);
-    loop_->Post([this, alive, shortages = FindShortages(options_.eviction_thresholds, stats)] {
-      if (*alive && running_) OnShortages(shortages);
-    });
+    ReadHostUsage(node_.options.state_dir, &stats);
+    node_.loop->Post(
+        [this, alive, shortages = FindShortages(node_.options.eviction_thresholds, stats)] {
+          if (*alive && node_.running) OnShortages(shortages);
+        });
   });
 }
 
-void Node::OnShortages(const std::vector<Shortage>& shortages) {
+void Evictor::OnShortages(const std::vector<Shortage>& shortages) {
   UpdatePressureConditions(shortages);
   // What an evicted pod holds is free only after it has been released.
-  const bool evicting = std::any_of(pods_.begin(), pods_.end(), [](const auto& entry) {
-    const Pod& pod = *entry.second;
+  const bool evicting = std::any_of(node_.pods.begin(), node_.pods.end(), [](const auto& entry) {
+    const PodRecord& pod = *entry.second;
     return pod.memory.eviction && !pod.memory.released && !pod.removed && pod.state &&
            pod.state->alive;
   });
   std::vector<std::pair<SampledPod, PodPlaces>> pods;
   if (!shortages.empty() && !evicting) {
-    for (const SampledPod& pod : PodsWithRunningContainers()) {
+    for (const SampledPod& pod : node_.PodsWithRunningContainers()) {
       const std::string& uid = pod.object->meta().uid();
-      pods.emplace_back(pod, PlacesOf(uid, *Find(uid)));
+      pods.emplace_back(pod, node_.workers.PlacesOf(uid, *node_.Find(uid)));
     }
   }
   if (pods.empty()) return CheckPressureLater();
   // Measuring disk use may take long, so it gets a thread of its own.
-  hooks_pool_.Run([this, alive = alive_, shortage = shortages.front(), pods = std::move(pods)] {
-    std::vector<EvictionCandidate> candidates;
-    candidates.reserve(pods.size());
-    for (const auto& [pod, places] : pods) {
-      candidates.push_back({pod.object, UsageOfScarce(shortage.signal, pod, places)});
-    }
-    loop_->Post(
-        [this, alive, shortage, ranked = RankForEviction(shortage.signal, std::move(candidates))] {
-          if (!*alive || !running_) return;
+  slow_pool_->Run(
+      [this, alive = node_.alive, shortage = shortages.front(), pods = std::move(pods)] {
+        std::vector<EvictionCandidate> candidates;
+        candidates.reserve(pods.size());
+        for (const auto& [pod, places] : pods) {
+          candidates.push_back({pod.object, UsageOfScarce(shortage.signal, pod, places)});
+        }
+        node_.loop->Post([this, alive, shortage,
+                          ranked = RankForEviction(shortage.signal, std::move(candidates))] {
+          if (!*alive || !node_.running) return;
           if (!ranked.empty()) EvictForPressure(ranked.front().pod->meta().uid(), shortage);
           CheckPressureLater();
         });
-  });
+      });
 }
 
-void Node::EvictForPressure(const std::string& uid, const Shortage& shortage) {
-  const PodPtr pod = Find(uid);
+void Evictor::EvictForPressure(const std::string& uid, const Shortage& shortage) {
+  const PodRecordPtr pod = node_.Find(uid);
   if (pod == nullptr || pod->object == nullptr || !AnyRunning(pod->state)) return;
-  if (const api::ObjectPtr node = node_informer_.Get("/" + options_.name)) {
-    events_.Record(*node, "Warning", "EvictionThresholdMet",
-                   absl::StrCat("Attempting to reclaim ", shortage.Resource()));
+  if (const api::ObjectPtr node = node_.NodeObject()) {
+    node_.events.Record(*node, "Warning", "EvictionThresholdMet",
+                        absl::StrCat("Attempting to reclaim ", shortage.Resource()));
   }
   pod->memory.eviction = shortage.EvictionMessage();
   pod->memory.evicted_for_pressure = true;
-  Say(*pod, "Warning", "Evicted", *pod->memory.eviction);
-  Sync(uid);
+  node_.RecordEvent(*pod, "Warning", "Evicted", *pod->memory.eviction);
+  node_.workers.Sync(uid);
 }
 
-void Node::UpdatePressureConditions(const std::vector<Shortage>& shortages) {
-  const absl::Duration now = loop_->clock().Monotonic();
-  const api::ObjectPtr node = node_informer_.Get("/" + options_.name);
+void Evictor::UpdatePressureConditions(const std::vector<Shortage>& shortages) {
+  const absl::Duration now = node_.loop->clock().Monotonic();
+  const api::ObjectPtr node = node_.NodeObject();
   bool changed = false;
   for (const PressureReport& report : kPressureReports) {
     const bool met = std::any_of(shortages.begin(), shortages.end(), [&](const Shortage& shortage) {
@@ -137,7 +138,7 @@ void Node::UpdatePressureConditions(const std::vector<Shortage>& shortages) {
     const auto known = shortage_seen_at_.find(report.condition);
     if (met && known == shortage_seen_at_.end()) {
       changed = true;
-      if (node != nullptr) events_.Record(*node, "Normal", report.event, report.message);
+      if (node != nullptr) node_.events.Record(*node, "Normal", report.event, report.message);
     }
     if (met) {
       shortage_seen_at_[report.condition] = now;
@@ -147,29 +148,56 @@ void Node::UpdatePressureConditions(const std::vector<Shortage>& shortages) {
       shortage_seen_at_.erase(known);
     }
   }
-  if (changed) ReportAgain();
+  if (changed) conditions_changed_();
 }
 
-// `before` holds the conditions that the Node had, whose transition times are kept.
-void Node::DescribePressure(const corev1::NodeStatus& before, corev1::NodeStatus* status) const {
+void Evictor::DescribePressure(const corev1::NodeStatus& before, corev1::NodeStatus* status) const {
   for (const PressureReport& report : kPressureReports) {
     if (!shortage_seen_at_.contains(report.condition)) continue;
     auto* condition = api::SetCondition(report.condition, "True", report.reason, report.message,
-                                        loop_->clock().Now(), status->mutable_conditions());
+                                        node_.loop->clock().Now(), status->mutable_conditions());
     const auto* earlier = api::FindCondition(before.conditions(), report.condition);
     if (earlier == nullptr || earlier->status() != "True") continue;
     *condition->mutable_last_transition_time() = earlier->last_transition_time();
   }
 }
 
-bool Node::RejectsForPressure(Pod& pod) {
+bool Evictor::RejectsForPressure(PodRecord& pod) {
   for (const auto& [condition, seen_at] : shortage_seen_at_) {
     if (IsAdmittedUnder(condition, pod.object->As<corev1::Pod>())) continue;
     pod.memory.refusal = {"Evicted", absl::StrCat("The node had condition: [", condition, "]. ")};
-    Say(pod, "Warning", "Evicted", pod.memory.refusal->message);
+    node_.RecordEvent(pod, "Warning", "Evicted", pod.memory.refusal->message);
     return true;
   }
   return false;
+}
+
+void Evictor::MeasureDisks() {
+  for (const auto& [uid, pod] : node_.pods) {
+    if (pod->object == nullptr || measuring_.contains(uid) || pod->memory.eviction) continue;
+    if (!AnyRunning(pod->state) || !HasDiskLimits(pod->object->As<corev1::Pod>().spec())) continue;
+    const PodPlaces places = node_.workers.PlacesOf(uid, *pod);
+    if (places.volumes_dir.empty()) continue;
+    measuring_.insert(uid);
+    // On a thread of its own: there may be any number of files.
+    slow_pool_->Run([this, alive = node_.alive, loop = node_.loop, uid = uid, object = pod->object,
+                     places, runtime = pod->runtime] {
+      const auto& typed = object->As<corev1::Pod>();
+      loop->Post([this, alive, uid, why = DiskExcess(typed, MeasureDisk(typed, places, runtime))] {
+        if (*alive) OnMeasured(uid, why);
+      });
+    });
+  }
+}
+
+void Evictor::OnMeasured(const std::string& uid, const std::optional<std::string>& excess) {
+  const PodRecordPtr pod = node_.Find(uid);
+  measuring_.erase(uid);
+  if (pod == nullptr) return;
+  if (!excess || pod->object == nullptr || pod->object->meta().has_deletion_timestamp()) return;
+  pod->memory.eviction = excess;
+  node_.RecordEvent(*pod, "Warning", "Evicted", *excess);
+  node_.workers.Sync(uid);
 }
 
 }  // namespace skiff::node

@@ -1,9 +1,9 @@
-// Node's probes: which are asked of what runs, and what follows from their answers.
+#include "node/pod_probes.h"
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/containers.h"
 #include "node/handlers.h"
-#include "node/node.h"
 
 namespace skiff::node {
 namespace {
@@ -22,7 +22,7 @@ const char* NameOf(ProbeKind kind) {
 
 }  // namespace
 
-void Node::UpdateProbers(const std::string& uid, Pod& pod) {
+void PodProbes::Update(const std::string& uid, PodRecord& pod) {
   const auto& typed = pod.object->As<corev1::Pod>();
   std::map<std::string, std::string> failures;
   for (const auto& entry : typed.metadata().annotations()) {
@@ -38,18 +38,20 @@ void Node::UpdateProbers(const std::string& uid, Pod& pod) {
   }
 }
 
-void Node::Probe(const std::string& uid, Pod& pod, const corev1::Container& container) {
+void PodProbes::Probe(const std::string& uid, PodRecord& pod, const corev1::Container& container) {
   const std::string& name = container.name();
   const runtime::ContainerState* state = FindContainer(pod.state, name);
   const bool runs = state != nullptr && state->phase == runtime::ContainerPhase::kRunning;
   const bool ends = pod.object->meta().has_deletion_timestamp() || pod.memory.stops.contains(name);
   // Probers of attempts that are over; and, of one that is to end, those that could ask for that.
   const std::string prefix = absl::StrCat(name, "#", runs ? state->attempt : -1, "#");
-  std::erase_if(pod.probers, [&](const auto& entry) {
-    return absl::StartsWith(entry.first, name + "#") &&
-           (!absl::StartsWith(entry.first, prefix) ||
-            (ends && entry.first != prefix + "readiness"));
-  });
+  if (const auto known = probers_.find(uid); known != probers_.end()) {
+    std::erase_if(known->second, [&](const auto& entry) {
+      return absl::StartsWith(entry.first, name + "#") &&
+             (!absl::StartsWith(entry.first, prefix) ||
+              (ends && entry.first != prefix + "readiness"));
+    });
+  }
   if (!runs) {
     pod.ready.erase(name);
     pod.memory.started.erase(name);
@@ -76,11 +78,12 @@ void Node::Probe(const std::string& uid, Pod& pod, const corev1::Container& cont
   }
 }
 
-void Node::StartProber(const std::string& uid, Pod& pod, const std::string& key, ProbeKind kind,
-                       const corev1::Probe& probe, const corev1::Container& container) {
-  auto& slot = pod.probers[key];
+void PodProbes::StartProber(const std::string& uid, PodRecord& pod, const std::string& key,
+                            ProbeKind kind, const corev1::Probe& probe,
+                            const corev1::Container& container) {
+  auto& slot = probers_[uid][key];
   if (slot != nullptr) return;
-  HandlerTarget target = TargetOf(uid, pod, container);
+  HandlerTarget target = node_.TargetOf(uid, pod, container);
   target.handler = NameOf(kind);
   const std::string name = container.name();
   const runtime::ContainerState* state = FindContainer(pod.state, name);
@@ -90,13 +93,15 @@ void Node::StartProber(const std::string& uid, Pod& pod, const std::string& key,
           : pod.object->As<corev1::Pod>().spec().termination_grace_period_seconds();
   Prober::Listener listener;
   listener.failed = [this, uid, name, kind](const std::string& why) {
-    if (const PodPtr now = Find(uid)) {
-      Say(*now, "Warning", "Unhealthy", absl::StrCat(NameOf(kind), " probe failed: ", why), name);
+    if (const PodRecordPtr now = node_.Find(uid)) {
+      node_.RecordEvent(*now, "Warning", "Unhealthy",
+                        absl::StrCat(NameOf(kind), " probe failed: ", why), name);
     }
   };
   listener.errored = [this, uid, name, kind](const std::string& why) {
-    if (const PodPtr now = Find(uid)) {
-      Say(*now, "Warning", "Unhealthy",
+    if (const PodRecordPtr now = node_.Find(uid)) {
+      node_.RecordEvent(
+          *now, "Warning", "Unhealthy",
           absl::StrCat(NameOf(kind), " probe errored and resulted in unknown state: ", why), name);
     }
   };
@@ -104,14 +109,14 @@ void Node::StartProber(const std::string& uid, Pod& pod, const std::string& key,
     OnOpinion(uid, name, kind, grace, healthy);
   };
   const auto warn = [this, uid, name, kind](const std::string& why) {
-    if (const PodPtr now = Find(uid)) {
-      Say(*now, "Warning", "ProbeWarning", absl::StrCat(NameOf(kind), " probe warning: ", why),
-          name);
+    if (const PodRecordPtr now = node_.Find(uid)) {
+      node_.RecordEvent(*now, "Warning", "ProbeWarning",
+                        absl::StrCat(NameOf(kind), " probe warning: ", why), name);
     }
   };
   slot = std::make_unique<Prober>(
-      loop_, &probes_pool_, kind, probe, loop_->clock().Now() - state->started_at,
-      [probe, target, warn, loop = loop_, alive = alive_] {
+      node_.loop, pool_, kind, probe, node_.loop->clock().Now() - state->started_at,
+      [probe, target, warn, loop = node_.loop, alive = node_.alive] {
         const absl::StatusOr<std::string> answer = RunProbe(probe, target);
         if (answer.ok() && !answer->empty()) {
           loop->Post([warn, alive, why = *answer] {
@@ -123,9 +128,9 @@ void Node::StartProber(const std::string& uid, Pod& pod, const std::string& key,
       std::move(listener));
 }
 
-void Node::OnOpinion(const std::string& uid, const std::string& name, ProbeKind kind,
-                     int64_t grace_seconds, bool healthy) {
-  const PodPtr pod = Find(uid);
+void PodProbes::OnOpinion(const std::string& uid, const std::string& name, ProbeKind kind,
+                          int64_t grace_seconds, bool healthy) {
+  const PodRecordPtr pod = node_.Find(uid);
   if (pod == nullptr || pod->object == nullptr) return;
   if (kind == ProbeKind::kReadiness) pod->ready[name] = healthy;
   if (kind == ProbeKind::kStartup) pod->memory.started[name] = healthy;
@@ -137,8 +142,8 @@ void Node::OnOpinion(const std::string& uid, const std::string& name, ProbeKind 
                      kind == ProbeKind::kStartup ? "startup" : "liveness", " probe")};
   }
   // Not at once: what is next may end the prober that speaks.
-  loop_->Post([this, alive = alive_, uid] {
-    if (*alive) Sync(uid);
+  node_.loop->Post([this, alive = node_.alive, uid] {
+    if (*alive) node_.workers.Sync(uid);
   });
 }
 

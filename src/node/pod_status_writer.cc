@@ -1,0 +1,150 @@
+#include "node/pod_status_writer.h"
+
+#include <google/protobuf/util/message_differencer.h>
+
+#include "api/same.h"
+#include "node/pod_status.h"
+
+namespace skiff::node {
+namespace {
+
+constexpr absl::Duration kLongestStatusDelay = absl::Milliseconds(500);
+
+}  // namespace
+
+void PodStatusWriter::DeleteObject(const std::string& uid) {
+  const PodRecordPtr pod = node_.Find(uid);
+  if (pod == nullptr || pod->object == nullptr) return;
+  if (pod->reporting.writing) return;  // Said again when the write is done.
+  if (pod->gone) {
+    pod->object = nullptr;
+    return node_.workers.Sync(uid);
+  }
+  client::Write write = client::Write::Delete(*pod->object);
+  write.grace_period_seconds = 0;
+  std::vector<client::Write> writes;
+  writes.push_back(std::move(write));
+  pod->reporting.writing = true;
+  node_.client->Commit(
+      client::By("kubelet", std::move(writes)), node_.loop,
+      [this, alive = node_.alive, uid](absl::StatusOr<client::WriteResult> result) {
+        if (!*alive) return;
+        if (const PodRecordPtr done = node_.Find(uid)) done->reporting.writing = false;
+        if (!node_.running) return NotifyIfFlushed();
+        if (result.ok() || absl::IsNotFound(result.status())) return;
+        node_.logger.Warning("cannot delete pod %s: %s", uid, result.status().message());
+        node_.loop->PostAfter(absl::Seconds(1), [this, alive, uid] {
+          if (*alive && node_.running) DeleteObject(uid);
+        });
+      });
+}
+
+void PodStatusWriter::Write(const std::string& uid) {
+  const PodRecordPtr pod = node_.Find(uid);
+  if (pod->reporting.writing || pod->object == nullptr || pod->gone) return;
+  const auto& typed = pod->object->As<corev1::Pod>();
+  StatusInputs inputs;
+  inputs.state = pod->state;
+  inputs.memory = &pod->memory;
+  inputs.ready = pod->ready;
+  inputs.pod_ip = pod->ip;
+  inputs.host_ip = node_.options.host_ip;
+  inputs.now = node_.loop->clock().Now();
+  inputs.start_time = pod->reporting.start_time;
+  corev1::PodStatus status = MakeStatus(typed, inputs);
+  if (status.phase() != "Pending") RecordPodStart(*pod);
+  // Fields that are set to nothing are no news: the API does not keep them.
+  if (api::LooksSame(status, typed.status()) ||
+      google::protobuf::util::MessageDifferencer::Equivalent(status, typed.status())) {
+    return;
+  }
+  const uint64_t base = pod->object->revision();
+  auto changed = std::make_unique<corev1::Pod>();
+  *changed->mutable_metadata() = typed.metadata();
+  *changed->mutable_spec() = typed.spec();
+  *changed->mutable_status() = std::move(status);
+  std::vector<client::Write> writes;
+  writes.push_back(client::Write::Update(std::move(changed), "status"));
+  pod->reporting.writing = true;
+  node_.client->Commit(
+      client::By("kubelet", std::move(writes)), node_.loop,
+      [this, alive = node_.alive, uid, base](absl::StatusOr<client::WriteResult> result) {
+        if (!*alive) return;
+        const PodRecordPtr done = node_.Find(uid);
+        if (done == nullptr) return;
+        done->reporting.writing = false;
+        if (!node_.running) return NotifyIfFlushed();
+        if (result.ok()) {
+          // Until the watch brings it, this is the newest that is known.
+          if (done->object != nullptr && !done->gone &&
+              done->object->revision() < result->objects[0]->revision()) {
+            done->object = result->objects[0];
+          }
+          node_.workers.Sync(uid);
+        } else if (done->removed) {
+          DeleteObject(uid);
+        } else if (absl::IsAborted(result.status()) && done->object != nullptr &&
+                   done->object->revision() > base) {
+          node_.workers.Sync(uid);  // The newer object came while the write was under way.
+        } else if (!absl::IsAborted(result.status()) && !absl::IsNotFound(result.status())) {
+          node_.logger.Warning("cannot report pod %s: %s", uid, result.status().message());
+          node_.loop->PostAfter(absl::Seconds(1), [this, alive, uid] {
+            if (*alive) node_.workers.Sync(uid);
+          });
+        }
+      });
+}
+
+bool PodStatusWriter::Delays(const std::string& uid, PodRecord& pod, const PodPlan& plan) {
+  // Network policies on other nodes must know a pod's address by the time that its container runs.
+  const bool is_early =
+      plan.action == PodPlan::Action::kStartSandbox ||
+      (plan.action == PodPlan::Action::kStartContainer && plan.attempt == 0 &&
+       pod.memory.failures.empty() && (node_.options.lightweight || !node_.HasOwnAddress(pod)));
+  if (is_early && pod.reporting.timer != 0) return true;
+  CancelDelay(pod);
+  if (!is_early || pod.reporting.start_time ||
+      pod.object->As<corev1::Pod>().status().has_start_time()) {
+    return false;
+  }
+  pod.reporting.start_time = node_.loop->clock().Now();
+  pod.reporting.timer =
+      node_.loop->PostAfter(kLongestStatusDelay, [this, alive = node_.alive, uid] {
+        const PodRecordPtr slow = *alive ? node_.Find(uid) : nullptr;
+        if (slow == nullptr) return;
+        slow->reporting.timer = 0;
+        if (node_.running && !slow->removed) Write(uid);
+      });
+  return true;
+}
+
+void PodStatusWriter::RecordPodStart(PodRecord& pod) {
+  const std::optional<absl::Duration> first_seen =
+      std::exchange(pod.reporting.first_seen, std::nullopt);
+  if (!first_seen || !pod.state || metrics_ == nullptr) return;
+  if (pod_start_durations_ == nullptr) {
+    pod_start_durations_ =
+        &metrics_->Histogram("kubelet_pod_start_duration_seconds",
+                             "Time from a kubelet first seeing a pod until it runs.");
+  }
+  pod_start_durations_->Observe(
+      absl::ToDoubleSeconds(node_.loop->clock().Monotonic() - *first_seen));
+}
+
+void PodStatusWriter::NotifyIfFlushed() {
+  for (const auto& [uid, pod] : node_.pods) {
+    if (pod->reporting.writing) return;
+  }
+  if (flushed_) std::exchange(flushed_, nullptr)();
+}
+
+void PodStatusWriter::OnFlushed(std::function<void()> done) {
+  flushed_ = std::move(done);
+  NotifyIfFlushed();
+}
+
+void PodStatusWriter::CancelDelay(PodRecord& pod) {
+  if (pod.reporting.timer != 0) node_.loop->Cancel(std::exchange(pod.reporting.timer, 0));
+}
+
+}  // namespace skiff::node

@@ -1,0 +1,31 @@
+// Finds what a pod or a Service asks for that a host cannot provide.
+//
+// Threads: any; pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "api/types.h"
+#include "base/missing_feature.h"
+
+namespace skiff::node {
+
+struct UnmetRequest {
+  std::string effect;  // "the memory limit of container "web" is not enforced"
+  MissingFeature cause;
+
+  // The effect, its cause and the remedy.
+  std::string Message() const;
+};
+
+// Null if `missing` does not list the feature.
+const MissingFeature* FindMissing(const std::vector<MissingFeature>& missing,
+                                  absl::string_view feature);
+
+std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Pod& pod,
+                                          const std::vector<MissingFeature>& missing);
+std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Service& service,
+                                          const std::vector<MissingFeature>& missing);
+
+}  // namespace skiff::node
