@@ -1,6 +1,7 @@
 #include "controllers/balancer/load_balancer.h"
 
 #include "absl/strings/str_cat.h"
+#include "api/host_limitations.h"
 #include "api/load_balancer.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 
@@ -27,7 +28,8 @@ std::string BalancerViewOf(const api::ObjectPtr& node) {
   const corev1::NodeStatus& status = node->As<corev1::Node>().status();
   const auto* ready = api::FindCondition(status.conditions(), "Ready");
   std::string view = absl::StrCat(ready == nullptr ? "" : ready->status(),
-                                  node->meta().labels().count(api::kExcludeFromLoadBalancersLabel));
+                                  node->meta().labels().count(api::kExcludeFromLoadBalancersLabel),
+                                  api::LacksFeature(*node, kPublishedPortsFeature));
   for (const auto& address : status.addresses()) absl::StrAppend(&view, " ", address.address());
   return view;
 }

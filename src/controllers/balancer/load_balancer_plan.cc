@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/host_limitations.h"
 #include "api/load_balancer.h"
 #include "base/ipv4.h"
 #include "controllers/balancer/load_balancer.h"
@@ -44,6 +45,19 @@ std::optional<uint32_t> InternalAddressOf(const api::Object& node) {
   }
   return std::nullopt;
 }
+
+bool PublishesPorts(const api::ObjectPtr& node) {
+  return !api::LacksFeature(*node, kPublishedPortsFeature);
+}
+
+// For a cluster in which nothing would listen at an assigned address.
+struct NoAddressAssigner {
+  BalancerOutcome Assign(const api::Object& /*service*/) const {
+    return PendingBalancer(kHostLimitationReason,
+                           "No Node can publish ports, because Skiff runs without root; use "
+                           "`kubectl port-forward`, or run Skiff as root");
+  }
+};
 
 // Assigns ports on the nodes' addresses.
 class NodePortAssigner {
@@ -122,6 +136,7 @@ class NodePortAssigner {
     for (const api::ObjectPtr& node : observed_.nodes) {
       const std::optional<uint32_t> address = InternalAddressOf(*node);
       if (!address || node->meta().labels().contains(api::kExcludeFromLoadBalancersLabel)) continue;
+      if (!PublishesPorts(node)) continue;
       const auto* ready =
           api::FindCondition(node->As<corev1::Node>().status().conditions(), "Ready");
       const bool serves =
@@ -261,7 +276,10 @@ Plan PlanLoadBalancers(const LoadBalancersObserved& observed) {
       if (has_room()) WriteOutcome(object, assigner.Assign(*object), observed.now, &plan);
     }
   };
-  if (observed.add_ons.load_balancer_pool) {
+  if (!observed.nodes.empty() &&
+      std::none_of(observed.nodes.begin(), observed.nodes.end(), PublishesPorts)) {
+    assign_all(NoAddressAssigner());
+  } else if (observed.add_ons.load_balancer_pool) {
     assign_all(PoolAssigner(observed, ours));
   } else {
     assign_all(NodePortAssigner(observed, ours));

@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "api/conditions.h"
+#include "api/host_limitations.h"
 #include "api/ingress_class.h"
 
 namespace skiff::controllers {
@@ -13,9 +14,9 @@ namespace {
 
 constexpr size_t kMaxIngressAddresses = 32;
 
-// Returns the empty string for a node that is not ready.
+// Returns the empty string for a node that is not ready, or that runs no Ingress proxy.
 std::string IngressAddressOf(const api::ObjectPtr& node) {
-  if (node == nullptr) return "";
+  if (node == nullptr || api::LacksFeature(*node, kPublishedPortsFeature)) return "";
   const corev1::NodeStatus& status = node->As<corev1::Node>().status();
   const auto* ready = api::FindCondition(status.conditions(), "Ready");
   if (ready == nullptr || ready->status() != "True") return "";
