@@ -134,6 +134,10 @@ void skiff_options_set_eviction_hard(skiff_options* options, const char* thresho
   if (options != nullptr) Set(options, &options->options.eviction_hard, thresholds, "");
 }
 
+void skiff_options_set_strict(skiff_options* options, int enabled) {
+  if (options != nullptr) options->options.strict = enabled != 0;
+}
+
 void skiff_options_set_lightweight_nodes(skiff_options* options, int enabled) {
   if (options != nullptr) options->options.lightweight_nodes = enabled != 0;
 }
@@ -156,7 +160,7 @@ void skiff_options_free(skiff_options** options) {
 skiff_code skiff_cluster_open(const skiff_options* options, skiff_cluster** cluster,
                               skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {
-    SKIFF_RETURN_IF_ERROR(Check({Pointer("cluster", cluster)}));
+    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster)}));
     const skiff_options defaults;
     const skiff_options& given = options == nullptr ? defaults : *options;
     if (given.out_of_memory) return absl::ResourceExhaustedError("out of memory for the options");
@@ -215,6 +219,34 @@ const char* skiff_cluster_url(const skiff_cluster* cluster) {
 }
 const char* skiff_cluster_kubeconfig(const skiff_cluster* cluster) {
   return cluster == nullptr ? "" : cluster->kubeconfig.c_str();
+}
+
+skiff_code skiff_host_limitations(skiff_cluster* cluster, char** json, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), Pointer("json", json)}));
+    JsonValue out = JsonValue::Array();
+    for (const skiff::HostLimitation& one : cluster->cluster->HostLimitations()) {
+      JsonValue& row = out.items().emplace_back(JsonValue::Object());
+      row.Member("feature") = JsonValue::String(one.feature);
+      row.Member("detail") = JsonValue::String(one.detail);
+      row.Member("remedy") = JsonValue::String(one.remedy);
+      row.Member("request") = JsonValue::String(one.request);
+    }
+    *json = skiff::capi::CopyOut(out.ToString());
+    return absl::OkStatus();
+  });
+}
+
+int skiff_host_limitations_requested(skiff_cluster* cluster) {
+  int count = 0;
+  Guard(nullptr, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster)}));
+    for (const skiff::HostLimitation& one : cluster->cluster->HostLimitations()) {
+      count += one.request.empty() ? 0 : 1;
+    }
+    return absl::OkStatus();
+  });
+  return count;
 }
 
 skiff_code skiff_check_host(char** json, skiff_error** error) {

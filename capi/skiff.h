@@ -228,6 +228,10 @@ SKIFF_API void skiff_options_set_direct_routing(skiff_options* options, int enab
  * "memory.available<100Mi,nodefs.available<5%". Copied; opening returns INVALID if it is malformed.
  * NULL or "": no pod is evicted for node pressure. */
 SKIFF_API void skiff_options_set_eviction_hard(skiff_options* options, const char* thresholds);
+/* Not 0: the nodes of this process reject a pod that asks for what the host cannot provide
+ * (skiff_host_limitations), or for a field that Skiff ignores. 0 (default): the pod runs with a
+ * Warning event. Also applies to a worker. */
+SKIFF_API void skiff_options_set_strict(skiff_options* options, int enabled);
 
 /* Frees *options and sets it to NULL. NULL and *NULL are ignored. */
 SKIFF_API void skiff_options_free(skiff_options** options);
@@ -277,6 +281,14 @@ SKIFF_API const char* skiff_cluster_kubeconfig(const skiff_cluster* cluster);
  * A check that fails is a result, not an error. Needs no cluster; changes nothing. Blocks on the
  * kernel, briefly. */
 SKIFF_API skiff_code skiff_check_host(char** json, skiff_error** error);
+
+/* Returns what the nodes of this process cannot provide, as a JSON array of {"feature", "detail",
+ * "remedy", "request"}; docs/hosts.md lists the features. "request" names the first object that
+ * asked for the feature, and is "" if none has. Does not block; a callback may call it. */
+SKIFF_API skiff_code skiff_host_limitations(skiff_cluster* cluster, char** json,
+                                            skiff_error** error);
+/* Returns how many of those have a request, or 0 for NULL. The number never falls. */
+SKIFF_API int skiff_host_limitations_requested(skiff_cluster* cluster);
 
 /* Loads the images of a file or directory (an OCI layout or a `docker save` archive, plain or
  * compressed) for every node of this cluster. `path` is bytes, as the file system takes them.

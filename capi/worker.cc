@@ -22,6 +22,7 @@ absl::StatusOr<skiff::WorkerOptions> WorkerOptionsOf(const skiff_options& given)
   out.devices = given.options.devices;
   out.direct_routing = given.options.direct_routing;
   out.eviction_hard = given.options.eviction_hard;
+  out.strict = given.options.strict;
   out.verbosity = given.options.verbosity;
   if (given.runtime == "fake") {
     out.runtime = skiff::RuntimeKind::kFake;

@@ -148,6 +148,10 @@ struct ClusterOptions {
   // Allows up to 50,000 `nodes`, with the runtime fake. They renew their Leases every 20 seconds,
   // record only Warning events, and do not report the end of their pods when the cluster closes.
   bool lightweight_nodes = false;
+
+  // The nodes of this process reject a pod that asks for what the host cannot provide, or for a
+  // field that Skiff ignores. Otherwise the pod runs with a Warning event. See docs/hosts.md.
+  bool strict = false;
 };
 
 // One series of a metric, for Cluster::PublishMetric.
@@ -246,6 +250,15 @@ struct HostCheck {
 // What this host's kernel and rights allow. Needs no cluster; changes nothing. Blocks on the
 // kernel.
 SKIFF_EXPORT std::vector<HostCheck> CheckHost();
+
+// A feature that this host cannot provide to pods. docs/hosts.md lists the features.
+struct HostLimitation {
+  std::string feature;  // Such as "memory-limits".
+  std::string detail;   // The cause.
+  std::string remedy;
+  // The first object that asked for the feature, and the effect on it. Empty if none has.
+  std::string request;
+};
 
 class SKIFF_EXPORT Cluster : public ObjectClient {
  public:
@@ -429,6 +442,11 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
                                                const std::string& name_space = "default") = 0;
   // As WaitJob, but advances a virtual clock until the Job has ended, by 30 days at most.
   virtual absl::StatusOr<JobResult> FinishJob(const ObjectRef& job, absl::Duration timeout) = 0;
+
+  // Returns what the nodes of this process cannot provide, sorted by feature. Does not block, and
+  // may be called from a callback. Other nodes list theirs in the annotation
+  // skiff.dev/host-limitations.
+  virtual std::vector<HostLimitation> HostLimitations() const { return {}; }
 };
 
 }  // namespace skiff

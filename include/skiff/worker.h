@@ -51,6 +51,7 @@ struct WorkerOptions {
   std::string devices;
   bool direct_routing = false;
   std::string eviction_hard;  // As ClusterOptions::eviction_hard.
+  bool strict = false;        // As ClusterOptions::strict.
 };
 
 class SKIFF_EXPORT Worker {

@@ -39,13 +39,14 @@ struct DevOptions {
   bool direct_routing = false;
   std::string eviction_hard;
   bool lightweight_nodes = false;
+  bool strict = false;
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);
 
 struct ServerOptions {
   DevOptions cluster;
-  std::string name;  // Empty: the host's.
+  std::string name;  // Empty: the one it had before, or else the host's.
   std::string peer_listen = "127.0.0.1:2380";
   std::string peer_advertise;
   std::string join;  // A token, or @FILE that holds one.

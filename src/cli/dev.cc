@@ -11,7 +11,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/status.h"
@@ -20,7 +19,9 @@
 #include "cli/heap.h"
 #include "cli/kubeconfig_file.h"
 #include "cli/running_cluster.h"
+#include "cli/service_notifier.h"
 #include "cli/session.h"
+#include "cluster/membership/server_name.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cli {
@@ -51,6 +52,7 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.devices = options.devices;
   out.direct_routing = options.direct_routing;
   out.eviction_hard = options.eviction_hard;
+  out.strict = options.strict;
   out.encryption_key_file = options.encryption_key_file;
   out.audit = options.audit;
   out.lightweight_nodes = options.lightweight_nodes;
@@ -62,6 +64,9 @@ ClusterOptions OptionsOf(const DevOptions& options) {
 constexpr absl::Duration kPatience = absl::Seconds(10);
 // Between two looks at whether a member can serve.
 constexpr absl::Duration kLookAgain = absl::Milliseconds(20);
+// After this long without a quorum, systemd is told that the member has started. Otherwise the
+// members of a stopped cluster could not be started one after the other.
+constexpr absl::Duration kQuorumWait = absl::Seconds(20);
 
 // A cluster that is opened by one thread while another waits for signals.
 class Opening {
@@ -87,6 +92,7 @@ class Opening {
   // Ends what there is; `why` it could not be opened, if it could not. kDeadlineExceeded: it is
   // still being opened, and there is nothing left but to leave.
   absl::Status End(bool stop_pods) {
+    notifier_.Stopping();
     Cluster* cluster = nullptr;
     absl::Status why;
     {
@@ -131,6 +137,7 @@ class Opening {
     }
     std::cout << "ready at " << cluster->url() << " (export KUBECONFIG=" << kubeconfig_ << ")"
               << std::endl;
+    notifier_.Ready("Serving at " + cluster->url());
     if (!member) std::cerr << "For the web dashboard, run `skiff dashboard`." << std::endl;
     return absl::OkStatus();
   }
@@ -138,12 +145,18 @@ class Opening {
   // Until it answers reads, as it does once a majority is there, and a leader has made what every
   // cluster has: false if it is told to end first. kFailedPrecondition: it never will.
   absl::StatusOr<bool> AwaitServing(Cluster* cluster) {
+    const SystemClock clock;
+    absl::Duration notify_at = clock.Monotonic() + kQuorumWait;
     for (std::string said;;) {
       const absl::Status part = cluster->Members().status();
       if (absl::IsFailedPrecondition(part)) return part;
       const absl::Status read = cluster->Get({"namespaces", "", "default"}).status();
       if (read.ok()) return true;
       const std::string why(read.message());
+      if (clock.Monotonic() >= notify_at) {
+        notify_at = absl::InfiniteDuration();
+        notifier_.Ready("Waiting for the other members: " + why);
+      }
       MutexLock lock(&mutex_);
       const auto stopping = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return stopping_; };
       if (stopping_) return false;
@@ -157,6 +170,7 @@ class Opening {
 
   ClusterOptions options_;
   const std::string kubeconfig_;
+  const ServiceNotifier notifier_;
   RunningClusterRecord record_;
   Mutex mutex_;
   CondVar changed_;
@@ -214,12 +228,6 @@ absl::StatusOr<std::string> TokenOf(const std::string& join) {
   return absl::NotFoundError(absl::StrCat("--join: cannot read a token from ", join.substr(1)));
 }
 
-std::string HostName() {
-  char name[256] = "";
-  gethostname(name, sizeof name - 1);
-  return absl::AsciiStrToLower(std::string(name).substr(0, std::string(name).find('.')));
-}
-
 }  // namespace
 
 absl::Status Dev(const DevOptions& options) {
@@ -232,7 +240,8 @@ absl::Status Server(const ServerOptions& options) {
   ClusterOptions cluster = OptionsOf(options.cluster);
   SKIFF_ASSIGN_OR_RETURN(cluster.runtime, RuntimeOf(options.cluster.runtime));
   cluster.member.emplace();
-  cluster.member->name = options.name.empty() ? HostName() : options.name;
+  cluster.member->name =
+      options.name.empty() ? skiff::cluster::DefaultServerName(cluster.data_dir) : options.name;
   cluster.member->listen = options.peer_listen;
   cluster.member->advertise = options.peer_advertise;
   cluster.datastore = options.datastore;

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "cli/running_cluster.h"
+#include "cli/service_notifier.h"
 #include "skiff/worker.h"
 
 namespace skiff::cli {
@@ -49,6 +50,7 @@ absl::StatusOr<WorkerOptions> WorkerOptionsOf(const NodeCommandOptions& given) {
   out.devices = given.devices;
   out.direct_routing = given.direct_routing;
   out.eviction_hard = given.eviction_hard;
+  out.strict = given.strict;
   for (const std::string& label : given.labels) {
     const size_t equals = label.find('=');
     if (equals == std::string::npos) {
@@ -79,6 +81,7 @@ absl::Status RunNode(const NodeCommandOptions& options) {
   files.rlim_cur = files.rlim_max;
   setrlimit(RLIMIT_NOFILE, &files);
 
+  const ServiceNotifier notifier;
   absl::StatusOr<std::unique_ptr<Worker>> worker;
   std::atomic<bool> opened = false;
   int received = SIGUSR1;
@@ -97,7 +100,9 @@ absl::Status RunNode(const NodeCommandOptions& options) {
   }
   SKIFF_RETURN_IF_ERROR(worker.status());
   std::cout << "ready as node " << (*worker)->name() << " at " << (*worker)->node_ip() << std::endl;
+  notifier.Ready("Running as node " + (*worker)->name());
   while (received == SIGUSR1) sigwait(&signals, &received);
+  notifier.Stopping();
   return (*worker)->Close(options.stop_pods);
 }
 

@@ -21,6 +21,7 @@ struct NodeCommandOptions {
   bool direct_routing = false;
   std::string eviction_hard = "memory.available<100Mi,nodefs.available<100Mi,pid.available<100";
   std::string certificate_lifetime = "8760h";
+  bool strict = false;
   bool stop_pods = false;
   bool verbose = false;
 };

@@ -93,6 +93,14 @@ absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::Watch(
   });
 }
 
+std::vector<HostLimitation> LocalCluster::HostLimitations() const {
+  std::vector<HostLimitation> out;
+  for (const auto& [missing, request] : limitations_.List()) {
+    out.push_back({missing.feature, missing.detail, missing.remedy, request});
+  }
+  return out;
+}
+
 absl::Time LocalCluster::Now() const {
   const Gate::Pass pass(gate_.get());
   const bool is_virtual = virtual_time_ != nullptr && pass.entered();

@@ -39,6 +39,8 @@ absl::Status LocalCluster::Start() {
   nodes.devices_file = options_.devices;
   nodes.direct_routing = options_.direct_routing;
   nodes.eviction_hard = options_.eviction_hard;
+  nodes.strict = options_.strict;
+  nodes.limitation_log = &limitations_;
   nodes.process_env = options_.process_env;
   nodes.network = network_;
   nodes.reached_at = ReachedAt();
@@ -79,7 +81,7 @@ absl::Status LocalCluster::OpenFiles() {
                                            Logger(sink_, "audit")));
   }
   SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
-  data_dir_ = home_->path();
+  data_dir_ = home_->given_path();
   if (options_.datastore.endpoints.empty()) {
     SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
     return absl::OkStatus();
@@ -162,8 +164,8 @@ absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::Ma
       overrides_.token_issuer.value_or(network_.TokenIssuer()));
 }
 
-// What the host's calls go through on a virtual clock; and all that is not of the members' thread
-// where they have one in real time.
+// On a virtual clock, the host's calls use this client. With several members in real time, it
+// carries every call from another thread to the members' thread.
 void LocalCluster::MakeDrivenClient() {
   if (paced_time_ == nullptr) {
     driven_ = std::make_unique<DrivenClient>(Served(), front_.get(), virtual_time_);
@@ -247,7 +249,7 @@ absl::Status LocalCluster::Administer() {
   if (!identity_) return absl::OkStatus();
   admin_loop_ = std::make_unique<UvExecutor>("skiff-admin");
   admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get());
-  return admin_->Listen(home_->path());
+  return admin_->Listen(data_dir_);  // The user may have chosen a link to keep the path short.
 }
 
 absl::Status LocalCluster::StartNodes(LocalNodesOptions nodes) {

@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "cluster/data_dir_path.h"
 #include "runtime/file_tree.h"
 
 namespace skiff::cluster {
@@ -86,7 +87,8 @@ absl::Status Home::Make(const std::string& data_dir) {
     return Annotate(of_the_path ? absl::InvalidArgumentError(status.message()) : status,
                     "data directory");
   }
-  path_ = absolute.string();
+  given_path_ = absolute.string();
+  path_ = StableDataDirPath(given_path_);
   if (access(path_.c_str(), W_OK | X_OK) != 0) {
     return absl::PermissionDeniedError(
         absl::StrCat("data directory ", data_dir, " is not writable"));

@@ -23,7 +23,10 @@ class Home {
   // Removes it if it is temporary.
   ~Home();
 
-  const std::string& path() const { return path_; }  // Absolute.
+  // Absolute, and the same however the directory was spelled: see data_dir_path.h.
+  const std::string& path() const { return path_; }
+  // Absolute, and otherwise as the caller spelled it.
+  const std::string& given_path() const { return temporary_ ? path_ : given_path_; }
   bool temporary() const { return temporary_; }
 
  private:
@@ -32,6 +35,7 @@ class Home {
   absl::Status MakeTemporary();
 
   std::string path_;
+  std::string given_path_;
   UniqueFd lock_;  // Of a temporary one, as long as it is in use.
   bool temporary_ = false;
 };

@@ -37,6 +37,7 @@
 #include "cluster/workers/member_kubelet.h"
 #include "cluster/workers/worker_routes.h"
 #include "cluster/workloads/workload_calls.h"
+#include "node/limitation_log.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cluster {
@@ -126,6 +127,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   absl::Status PublishMetric(const PublishedMetric& metric) override {
     return Inside([&] { return StoreMetric(metric, objects_.get(), client(), front_.get()); });
   }
+  std::vector<HostLimitation> HostLimitations() const override;
 
  private:
   class Acting;
@@ -226,9 +228,10 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   const ApiOverrides overrides_;
   const std::shared_ptr<LogSink> sink_;
   Metrics metrics_;
+  node::LimitationLog limitations_;
   std::unique_ptr<apiserver::MetricsCollector> collector_;
   std::unique_ptr<Home> home_;
-  std::string data_dir_;  // The path of `home_`, which Close() resets.
+  std::string data_dir_;  // The given path of `home_`, which Close() resets.
   api::ClusterNetwork network_;
   store::SecretKeys keys_;
   std::shared_ptr<apiserver::AuditLog> audit_log_;

@@ -95,7 +95,8 @@ std::vector<std::string> StateDirsOfPinnedNamespaces() {
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(kPinDirectory, error)) {
     const std::filesystem::path& path = entry.path();
-    if (path.extension() == kOwnerSuffix && absl::StartsWith(path.stem().string(), kHostLinkPrefix)) {
+    if (path.extension() == kOwnerSuffix &&
+        absl::StartsWith(path.stem().string(), kHostLinkPrefix)) {
       std::getline(std::ifstream(path), out.emplace_back(), '\0');
     }
   }

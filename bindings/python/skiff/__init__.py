@@ -15,6 +15,7 @@ from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
                      Review, Runtime, admission, controller)
 from .harness import SavedCluster
+from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
 from .results import ExecResult, JobOutput
@@ -29,6 +30,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Review", "Runtime", "SavedCluster", "UserObjects", "Watch", "admission",
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
+           "HostLimitation", "HostLimitationWarning",
            "Worker", "create_join_token",
            "Audit", "Dashboard", "Datastore",
            "Client", "ExecResult", "Job", "JobOutput", "connect",

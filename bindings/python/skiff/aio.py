@@ -23,6 +23,7 @@ from ._backend import Object, Stream
 from ._library import Deadline
 from ._manifests import command_words
 from ._operations import Operations
+from .limitations import HostLimitation
 from .results import ExecResult, JobOutput, JobResult
 from .streams import Event
 
@@ -268,6 +269,9 @@ class Cluster(Client):
     @property
     def kubeconfig(self) -> str:
         return self.sync.kubeconfig
+
+    def host_limitations(self) -> builtins.list[HostLimitation]:
+        return self.sync.host_limitations()
 
     async def load_image(self, path: str | os.PathLike[str]) -> builtins.list[str]:
         return await self._io.call(self.sync.load_image, path)

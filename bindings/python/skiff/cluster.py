@@ -1,6 +1,7 @@
 """A Kubernetes cluster inside this process."""
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import json
 import os
@@ -15,6 +16,7 @@ from ._arguments import text as _text
 from ._embedded import Embedded
 from ._library import Handle, lib, run_apart, take
 from .harness import set_options
+from .limitations import HostLimitation, Limitations
 from .members import Member, Members, set_member
 from .objects import UserObjects
 from .results import ContainerResult as ContainerResult
@@ -84,6 +86,7 @@ class Cluster(Members, Embedded):
     eviction_hard: node-pressure thresholds, as in "memory.available<100Mi"; None: no eviction.
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
     lightweight_nodes: with "fake", allows up to 50,000 nodes, which record only Warning events.
+    strict: rejects pods that ask for what this host cannot provide; see host_limitations.
 
     datastore: keeps the objects in etcd; needs a data_dir.  encryption_key_file: the keys that
     encrypt Secrets at rest.  audit: the policy and the file of an audit log.
@@ -111,7 +114,7 @@ class Cluster(Members, Embedded):
                  datastore: Datastore | None = None,
                  encryption_key_file: str | os.PathLike[str] | None = None,
                  audit: Audit | None = None,
-                 lightweight_nodes: bool = False):
+                 lightweight_nodes: bool = False, strict: bool = False):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -146,6 +149,7 @@ class Cluster(Members, Embedded):
             for name, value in _virtual_environment().items():
                 lib.skiff_options_set_process_env(options, name.encode(), os.fsencode(value))
             lib.skiff_options_set_lightweight_nodes(options, int(lightweight_nodes))
+            lib.skiff_options_set_strict(options, int(strict))
             set_member(options, member)
             set_server_options(options, datastore, encryption_key_file, audit)
             set_options(options, clock, seed, permute_order, controllers_off, members)
@@ -160,6 +164,7 @@ class Cluster(Members, Embedded):
         self._kubeconfig = lib.skiff_cluster_kubeconfig(pointer).decode()
         self._handle = Handle(pointer, lambda: errors.UnavailableError("the cluster is closed"))
         self._abandoned = weakref.finalize(self, _abandon, self._handle, callbacks)
+        self._limitations = Limitations(self._handle)
         self._callbacks = callbacks
         self._clock = clock
         self._runtime = runtime
@@ -177,6 +182,13 @@ class Cluster(Members, Embedded):
         members. May be repeated; not from a callback of the cluster: ConflictError."""
         if extend.calling(self._callbacks):
             raise errors.ConflictError("a callback of the cluster must not close it")
+        try:
+            with contextlib.suppress(errors.UnavailableError, RuntimeError):  # Closed, or forked.
+                self._limitations.warn()
+        finally:
+            self._shut_down(stop_pods)
+
+    def _shut_down(self, stop_pods: bool) -> None:
         self._abandoned.detach()
         error, codes = ctypes.c_void_p(), []
         self._handle.close(lambda pointer: codes.append(
@@ -192,6 +204,16 @@ class Cluster(Members, Embedded):
     @property
     def kubeconfig(self) -> str:
         return self._kubeconfig
+
+    def _call(self, function: Any, *arguments: Any) -> None:
+        # Before the call: a warning may be raised as an error, which must not lose a result.
+        self._limitations.warn()
+        super()._call(function, *arguments)
+
+    def host_limitations(self) -> List[HostLimitation]:
+        """What the nodes of this process cannot provide. Once an object has asked for such a
+        feature, the next call of the cluster emits one HostLimitationWarning for it."""
+        return self._limitations.read()
 
     def load_image(self, path: str | os.PathLike[str]) -> List[str]:
         """Loads an OCI layout or `docker save` archive; the names its images have now."""

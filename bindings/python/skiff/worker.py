@@ -37,8 +37,8 @@ class Worker:
     data_dir holds the node's key, images and pods. server ("https://HOST:PORT") and token (from
     create_join_token) are needed for the first join. name defaults to the host's, and node_ip to
     the address that reaches the server. runtime is "linux", "process" or "fake". verbosity sets the
-    log lines on standard error, from 0 (none) to 4. registries, devices, direct_routing and
-    eviction_hard are as for Cluster.
+    log lines on standard error, from 0 (none) to 4. registries, devices, direct_routing,
+    eviction_hard and strict are as for Cluster.
     """
 
     def __init__(self, data_dir: str | os.PathLike[str], server: str | None = None,
@@ -46,7 +46,8 @@ class Worker:
                  labels: Mapping[str, str] | None = None, runtime: str = "linux",
                  registries: str | os.PathLike[str] | None = None, verbosity: int = 0,
                  devices: str | os.PathLike[str] | None = None,
-                 direct_routing: bool = False, eviction_hard: str | None = None) -> None:
+                 direct_routing: bool = False, eviction_hard: str | None = None,
+                 strict: bool = False) -> None:
         pointer, error = ctypes.c_void_p(), ctypes.c_void_p()
         options = ctypes.c_void_p(lib.skiff_options_new())
         if not options.value:
@@ -64,6 +65,7 @@ class Worker:
                 lib.skiff_options_set_devices(options, text(os.fsencode(devices)))
             lib.skiff_options_set_direct_routing(options, int(direct_routing))
             lib.skiff_options_set_eviction_hard(options, text(eviction_hard))
+            lib.skiff_options_set_strict(options, int(strict))
             lib.skiff_options_set_verbosity(options, number(verbosity, 32))
             code = lib.skiff_worker_open(options, ctypes.byref(pointer), ctypes.byref(error))
         finally:

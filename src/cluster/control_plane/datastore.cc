@@ -13,6 +13,7 @@
 #include "client/remote/worker_protocol.h"
 #include "cluster/control_plane/network_settings.h"
 #include "cluster/membership/members.h"
+#include "cluster/membership/server_name.h"
 #include "cluster/serving/api_listen.h"
 #include "cluster/serving/secret_file.h"
 #include "cluster/workers/server_leases.h"
@@ -62,7 +63,8 @@ std::string DefaultServerIp(const ClusterOptions& options) {
 
 ClusterOptions WithServerDefaults(ClusterOptions options) {
   if (options.datastore.endpoints.empty()) return options;
-  MemberOptions member = options.member.value_or(MemberOptions{.name = ShortHostName()});
+  MemberOptions member =
+      options.member.value_or(MemberOptions{.name = DefaultServerName(options.data_dir)});
   if (member.listen.empty()) member.listen = client::JoinHostPort(DefaultServerIp(options), 0);
   options.member = std::move(member);
   return options;
