@@ -20,7 +20,7 @@ set(CMAKE_C_FLAGS_RELEASE "-O2")
 
 option(SKIFF_TESTS "Build the tests" ON)
 option(SKIFF_BENCH "Build skiff-bench" ON)
-option(SKIFF_UNITY "Compile ten files of a room at once, which costs little more than one" ON)
+option(SKIFF_UNITY "Compile the files of a target in batches (cmake/SkiffUnity.cmake)" ON)
 set(SKIFF_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 option(SKIFF_FUZZ "Have skiff_fuzz told which way an input takes; no other program links" OFF)
 
@@ -50,6 +50,7 @@ endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(SkiffDependencies)
+include(SkiffUnity)
 include(SkiffRoom)
 
 enable_testing()

@@ -6,3 +6,5 @@ target_compile_definitions(skiff-bench PRIVATE SKIFF_SOURCE_DIR="${CMAKE_SOURCE_
   SKIFF_BINARY_DIR="${CMAKE_BINARY_DIR}")
 target_include_directories(skiff-bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(skiff-bench PRIVATE skiff_allocator skiff_cluster PkgConfig::libnghttp2)
+skiff_use_pch(skiff-bench)
+skiff_unity(skiff-bench)

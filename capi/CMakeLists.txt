@@ -6,6 +6,7 @@ target_include_directories(skiff_capi PUBLIC ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_
 target_compile_definitions(skiff_capi PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")
 target_compile_options(skiff_capi PRIVATE ${SKIFF_WARNINGS})
 target_link_libraries(skiff_capi PUBLIC skiff_cluster skiff_dashboard)
+skiff_unity(skiff_capi)
 
 set(rooms skiff_capi skiff_cluster skiff_worker skiff_node skiff_apiserver skiff_controllers skiff_scheduler
   skiff_network skiff_dns skiff_ingress skiff_runtime skiff_store skiff_streaming skiff_client

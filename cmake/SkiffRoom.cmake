@@ -1,6 +1,5 @@
 # skiff_room(NAME DEPS ...): one static library from every .cc and .c file of this folder (and of
-# the sub-folders named with DIRS), as target skiff_NAME. NO_UNITY: its files have names of their own
-# that are alike.
+# the sub-folders named with DIRS), as target skiff_NAME.
 set(SKIFF_WARNINGS -Wall -Wextra -Werror -Wno-missing-field-initializers)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # With optimisation GCC 12 sees overflows in std::string that are not there (GCC bugs 105329,
@@ -16,7 +15,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 
 function(skiff_room name)
-  cmake_parse_arguments(ROOM "NO_PCH;NO_UNITY" "" "DEPS;DIRS" ${ARGN})
+  cmake_parse_arguments(ROOM "NO_PCH" "" "DEPS;DIRS" ${ARGN})
   set(patterns *.cc *.c)
   foreach(dir IN LISTS ROOM_DIRS)
     list(APPEND patterns ${dir}/*.cc ${dir}/*.c)
@@ -31,9 +30,7 @@ function(skiff_room name)
   target_include_directories(skiff_${name} PUBLIC ${CMAKE_SOURCE_DIR}/src)
   target_compile_options(skiff_${name} PRIVATE ${SKIFF_WARNINGS})
   target_link_libraries(skiff_${name} PUBLIC ${ROOM_DEPS})
-  if(SKIFF_UNITY AND NOT ROOM_NO_UNITY)
-    set_target_properties(skiff_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 10)
-  endif()
+  skiff_unity(skiff_${name})
   if(TARGET skiff_pch AND NOT ROOM_NO_PCH)
     skiff_use_pch(skiff_${name})
   endif()

@@ -5,6 +5,39 @@ set(SKIFF_TEST_TIMEOUT 120)
 if(SKIFF_SANITIZE)
   set(SKIFF_TEST_TIMEOUT 900)
 endif()
+
+# Test code compiles fastest at -Og; -O0 could not use the precompiled header. A linker keeps the
+# first copy of an inline function, so the optimized libraries go first where the linker allows it.
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(-Og -Wno-maybe-uninitialized)
+endif()
+if(MOLD)
+  string(REGEX REPLACE "<OBJECTS>(.*)$" "\\1 <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE
+    "${CMAKE_CXX_LINK_EXECUTABLE}")
+endif()
+
+# `ctest -C Full`, as tests/run.sh calls it, builds the programs of the C++ tests and runs the
+# linters while the script tests, which mostly wait, are running. Those need only the target
+# script_test_programs.
+add_custom_target(cpp_test_programs)
+add_test(NAME build/cpp_test_programs CONFIGURATIONS Full
+  COMMAND nice -n 19 ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target cpp_test_programs)
+set_tests_properties(build/cpp_test_programs PROPERTIES FIXTURES_SETUP cpp_test_programs
+  TIMEOUT 7200 COST 10000)
+add_test(NAME lint/new_code CONFIGURATIONS Full
+  COMMAND nice -n 19 /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tools/lint/run.py
+    --build ${CMAKE_BINARY_DIR})
+set_tests_properties(lint/new_code PROPERTIES DEPENDS build/cpp_test_programs TIMEOUT 7200
+  COST 10000)
+
+# Makes TARGET one of those programs. The further arguments are the tests that run it.
+function(skiff_cpp_test_program target)
+  add_dependencies(cpp_test_programs ${target})
+  set_property(GLOBAL APPEND PROPERTY SKIFF_CPP_TEST_PROGRAMS ${target})
+  set_property(TEST ${ARGN} PROPERTY FIXTURES_REQUIRED cpp_test_programs)
+  skiff_unity(${target})
+endfunction()
+
 add_library(skiff_test_main STATIC main.cc)
 target_compile_definitions(skiff_test_main PUBLIC CATCH_CONFIG_FAST_COMPILE)
 file(GLOB rooms RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */*_test.cc)
@@ -13,13 +46,10 @@ list(REMOVE_DUPLICATES rooms)
 foreach(room IN LISTS rooms)
   file(GLOB sources CONFIGURE_DEPENDS ${room}/*.cc)
   set(SKIFF_TEST_DEPS)
+  set(entries)
   include(${room}/rooms.cmake OPTIONAL)
   add_executable(${room}_test ${sources})
   target_compile_options(${room}_test PRIVATE ${SKIFF_WARNINGS})
-  # Test code compiles faster at -O1. -O0 could not use the precompiled header, and its copies of
-  # inline functions would replace the optimized ones of the code under test.
-  target_compile_options(${room}_test PRIVATE
-    "$<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-O1;-Wno-maybe-uninitialized>")
   target_compile_definitions(${room}_test PRIVATE SKIFF_SOURCE_DIR="${CMAKE_SOURCE_DIR}"
     SKIFF_BINARY_DIR="${CMAKE_BINARY_DIR}")
   target_include_directories(${room}_test PRIVATE ${CMAKE_SOURCE_DIR})
@@ -37,8 +67,10 @@ foreach(room IN LISTS rooms)
         WORKING_DIRECTORY ${CMAKE_BINARY_DIR})
       set_tests_properties(${room}/${file} PROPERTIES TIMEOUT ${SKIFF_TEST_TIMEOUT}
         SKIP_RETURN_CODE 77)
+      list(APPEND entries ${room}/${file})
     endif()
   endforeach()
+  skiff_cpp_test_program(${room}_test ${entries})
 endforeach()
 
 # Four hundred starts, each with a dozen syncs: minutes on a disk that is shared.
@@ -70,8 +102,23 @@ foreach(folder IN LISTS folders)
   include(${folder})
 endforeach()
 
+add_custom_target(script_test_programs DEPENDS skiff libskiff libskiff_static)
+get_property(targets DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
+get_property(built_later GLOBAL PROPERTY SKIFF_CPP_TEST_PROGRAMS)
+foreach(target IN LISTS targets)
+  get_target_property(type ${target} TYPE)
+  if(type STREQUAL EXECUTABLE AND NOT target IN_LIST built_later)
+    add_dependencies(script_test_programs ${target})
+  endif()
+endforeach()
+
+# Tests import tests/support and the package skiff, and find what tests/*/fetch.sh has installed.
+get_property(entries DIRECTORY PROPERTY TESTS)
+set_property(TEST ${entries} APPEND PROPERTY ENVIRONMENT_MODIFICATION
+  PYTHONPATH=path_list_prepend:${CMAKE_SOURCE_DIR}/bindings/python
+  PYTHONPATH=path_list_prepend:${CMAKE_CURRENT_SOURCE_DIR}
+  PATH=path_list_prepend:${CMAKE_BINARY_DIR}/tools/bin)
 if(SKIFF_SANITIZE STREQUAL "thread")
-  get_property(entries DIRECTORY PROPERTY TESTS)
-  set_tests_properties(${entries} PROPERTIES ENVIRONMENT_MODIFICATION
+  set_property(TEST ${entries} APPEND PROPERTY ENVIRONMENT_MODIFICATION
     "TSAN_OPTIONS=set:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp")
 endif()

@@ -4,18 +4,19 @@
 #   sh tests/run.sh [CTEST_ARGUMENT...]
 set -eu
 cd "$(dirname "$0")/.."
-sh tools/setup.sh
+sh tools/setup.sh script_test_programs
 
 # The tests have no network, so what they need is downloaded now.
 for fetch in tests/*/fetch.sh; do
   sh "$fetch" "$PWD/build" || echo "run: $fetch failed; tests that need its downloads will skip"
 done
 
-# The test lint/new_code_lint reports this status, so that findings appear in ctest's summary.
-SKIFF_LINT_STATUS=0
-/usr/bin/python3 -B tools/lint/run.py || SKIFF_LINT_STATUS=$?
-export SKIFF_LINT_STATUS
-
-# Many tests mostly wait, so three at a time fit two cores.
+# The configuration Full adds two entries, which build the C++ tests and run the linters. One of
+# them runs at a low priority beside three tests, most of which only wait.
 cd build
-exec sh ../tests/isolated.sh ctest --output-on-failure -j3 "$@"
+rm -f junit.xml
+status=0
+sh ../tests/isolated.sh ctest -C Full --output-on-failure -j4 --output-junit junit.xml \
+  --test-output-size-passed 10000000 "$@" || status=$?
+[ ! -f junit.xml ] || /usr/bin/python3 -B ../tests/support/skips.py junit.xml || status=1
+exit "$status"

@@ -6,7 +6,7 @@
 #
 # The targets `skiff` and `libskiff` need only tools/packages/product.txt. Any other target also
 # gets the test tools and benchmark baselines of tools/packages/tests*.txt, except `wheel`,
-# `dist` and `dist_check`, which get the packaging tools.
+# `dist` and `dist_check`, which get the packaging tools. `stock_host` gets both, and QEMU.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -18,6 +18,11 @@ for target in "$@"; do
     dist) sh tools/install_packages.sh tools/packages/wheel.txt tools/packages/dist.txt ;;
     dist_check)
       sh tools/install_packages.sh tools/packages/wheel.txt tools/packages/dist*.txt
+      ;;
+    stock_host*)
+      sh tools/install_packages.sh tools/packages/wheel.txt tools/packages/dist.txt \
+        tools/packages/stock-host.txt
+      product_only=0
       ;;
     *) product_only=0 ;;
   esac

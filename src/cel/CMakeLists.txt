@@ -1,1 +1,1 @@
-skiff_room(cel NO_UNITY DEPS skiff_api PkgConfig::re2)
+skiff_room(cel DEPS skiff_api PkgConfig::re2)

@@ -118,6 +118,8 @@ def parse_arguments() -> argparse.Namespace:
                              "directories")
     parser.add_argument("--only", action="append", choices=LINTERS, help="run only this linter")
     parser.add_argument("--list", action="store_true", help="print the files and lint nothing")
+    parser.add_argument("--install", action="store_true",
+                        help="install ruff and mypy, and lint nothing")
     parser.add_argument("--build", type=Path, default=ROOT / "build",
                         help="a build directory in which skiff is built (default: build)")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
@@ -140,6 +142,9 @@ def select(files: dict[str, bytes], named: list[Path]) -> list[str]:
 
 def main() -> int:
     arguments = parse_arguments()
+    if arguments.install:
+        python_tool("ruff", arguments.build.resolve())
+        return 0
     files = source_files()
     selected = select(files, arguments.paths)
     if arguments.list:

@@ -25,6 +25,17 @@ target_compile_options(
   skiff_proto PRIVATE $<IF:$<CONFIG:Debug>,-O0,-O1> -w
                       "SHELL:-include ${CMAKE_CURRENT_SOURCE_DIR}/known_descriptors.h")
 
+# core/v1 is one half of the work, and one batch of all other groups the other half. Each generated
+# file has two static arrays of the same names, which get the file's unique suffix.
+if(SKIFF_UNITY)
+  set(small ${generated})
+  list(FILTER small EXCLUDE REGEX "/api/core/v1/")
+  set_source_files_properties(${small} PROPERTIES UNITY_GROUP small)
+  set_target_properties(skiff_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP
+    UNITY_BUILD_UNIQUE_ID SKIFF_PROTO_FILE
+    UNITY_BUILD_CODE_BEFORE_INCLUDE "#include \"${CMAKE_CURRENT_SOURCE_DIR}/unique_names.h\"")
+endif()
+
 # Protobuf's checks of its own work: of what they find they only write a line, and every string that is
 # written is read for it.
 target_compile_definitions(skiff_proto PRIVATE $<$<NOT:$<CONFIG:Debug>>:NDEBUG>)

@@ -1,10 +1,15 @@
 // What nearly every file above `base` includes, parsed once.
 #pragma once
 
+#include <algorithm>
+#include <deque>
+#include <filesystem>
+#include <fstream>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
