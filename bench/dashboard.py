@@ -9,7 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parent.parent / "tests/dashboard"))
+TESTS = Path(__file__).resolve().parent.parent / "tests"
+sys.path += [str(TESTS), str(TESTS / "dashboard")]
 from browser import Browser  # type: ignore[import-not-found]
 from demo_cluster import DemoCluster  # type: ignore[import-not-found]
 

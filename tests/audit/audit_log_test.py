@@ -4,7 +4,8 @@ import json
 import subprocess
 import unittest
 
-from machines import PODS, SKIFF, Api, Server, eventually, temporary_directory
+from support import SKIFF, eventually, temporary_directory
+from support.machines import PODS, Api, Server
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 HEAD = "apiVersion: audit.k8s.io/v1\nkind: Policy\n"

@@ -1,3 +1,2 @@
 # The audit log. Needs no root.
-skiff_script_tests(audit ENVIRONMENT_MODIFICATION
-  "PYTHONPATH=set:${CMAKE_CURRENT_SOURCE_DIR}/workers")
+skiff_script_tests(audit)

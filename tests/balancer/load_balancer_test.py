@@ -2,15 +2,11 @@
 
 import json
 import os
-import pathlib
-import sys
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "multinode"))
-import lan
-import machines
-from hosts import TCP, UDP, EchoServer, eventually, server_of
-from real_cluster import SERVICES, Cluster, host_on_a_lan, kubectl_support
+from support import image, lan, machines, temporary_directory
+from support.hosts import TCP, UDP, EchoServer, eventually, server_of
+from support.real_cluster import SERVICES, Cluster, host_on_a_lan
 
 
 def balancer(api, name, port=80, app="web", **spec):
@@ -53,7 +49,7 @@ class Assignment(unittest.TestCase):
     """The controller, with simulated nodes."""
 
     def start(self, *flags):
-        directory = machines.temporary_directory(self.addCleanup)
+        directory = temporary_directory(self.addCleanup)
         self.server = machines.Server(directory, "s", self.addCleanup, "--runtime", "fake",
                                       command="dev").start(*flags)
         return self.server.api
@@ -163,7 +159,7 @@ class FromAPool(unittest.TestCase):
         network = lan.Lan(self.addCleanup)
         server = network.server("s1", "--load-balancer-pool", "192.0.2.240-192.0.3.9").start()
         api, client = server.api, network.worker("client").host
-        kubectl_support.write_image(network.directory / "image.tar")
+        image.write_image(network.directory / "image.tar")
         server.skiff("image", "load", network.directory / "image.tar")
         workers = {name: network.worker(name).join(server) for name in ("w1", "w2")}
         for name in workers:

@@ -4,7 +4,7 @@ import json
 import unittest
 
 import yaml
-from support import SOON, Home, config_map
+from support.home import SOON, Home, config_map
 
 BOATS = """
 apiVersion: apiextensions.k8s.io/v1

@@ -6,7 +6,7 @@ import socket
 import unittest
 
 import yaml
-from support import HomeTest, config_map
+from support.home import HomeTest, config_map
 
 EMPTY_LIST = (200, {}, '{"kind": "ConfigMapList", "items": []}')
 

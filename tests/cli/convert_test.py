@@ -2,12 +2,12 @@
 its three encodings to each. Protobuf and YAML to the byte, JSON to the value."""
 
 import json
-import os
 import pathlib
 import subprocess
 import unittest
 
-SKIFF = os.environ.get("SKIFF_BINARY", "build/skiff")
+from support import SKIFF
+
 FIXTURES = pathlib.Path(__file__).resolve().parent.parent / "api" / "fixtures"
 ENCODINGS = {"json": ".json", "yaml": ".yaml", "protobuf": ".pb"}
 

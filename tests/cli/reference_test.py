@@ -1,11 +1,12 @@
 """The man page and the shell completions that the program generates."""
-import os
 import re
 import shutil
 import subprocess
 import unittest
 
-SKIFF = os.environ["SKIFF_BINARY"]
+import support
+from support import SKIFF
+
 DRIVERS = {
     "bash": 'source <("$0" completion bash); COMP_WORDS=(skiff "$@"); COMP_CWORD=$#; _skiff;'
             'echo "${COMPREPLY[@]}"',
@@ -49,4 +50,4 @@ class ReferenceTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

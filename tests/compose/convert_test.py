@@ -8,8 +8,7 @@ import tempfile
 import unittest
 
 import yaml
-
-SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", "build/skiff"))
+from support import SKIFF
 
 
 class Convert(unittest.TestCase):

@@ -2,15 +2,16 @@
 
 import os
 import pathlib
+import select
 import shutil
 import signal
 import subprocess
 import unittest
 import urllib.request
 
-import hosts
-from hosts import eventually
-from real_cluster import SKIFF, Cluster, kubectl_support
+from support import SKIFF, hosts, image
+from support.hosts import eventually
+from support.real_cluster import Cluster
 
 PROJECTS = pathlib.Path(__file__).resolve().parent / "projects"
 
@@ -28,7 +29,7 @@ class Projects(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = Cluster(hosts.Namespace(), cls.addClassCleanup)
         cls.environment = dict(os.environ, HOME=str(cls.cluster.directory), CUSTOMER="Ada",
-                               IMAGE=kubectl_support.IMAGE)
+                               IMAGE=image.IMAGE)
         cls.environment.pop("KUBECONFIG", None)
 
     def compose(self, project, *words, fails=False, **variables):
@@ -41,6 +42,12 @@ class Projects(unittest.TestCase):
     def pods(self, project):
         return [line.split()[:2] for line in self.compose(project, "ps").splitlines()[1:]]
 
+    def log_requests(self):
+        """How many requests for logs the server has answered."""
+        return sum(float(line.split()[-1])
+                   for line in self.cluster.call("GET", "/metrics").splitlines()
+                   if line.startswith("apiserver_request_total{") and 'subresource="log"' in line)
+
     def test_shop(self):
         self.compose("shop", "up", "-d")
         eventually(lambda: fetch(8080), "hello Ada\n")
@@ -49,18 +56,23 @@ class Projects(unittest.TestCase):
             self.assertRegex(listed, line)
         self.assertEqual(self.compose("shop", "logs", "seed"), "seed | hello Ada\n")
         self.assertEqual(self.compose("shop", "logs", "--tail", "0", "seed"), "")
-        # The later polls of -f do not print the old line either.
-        with self.assertRaises(subprocess.TimeoutExpired) as followed:
-            subprocess.run([SKIFF, "compose", "-f", PROJECTS / "shop" / "compose.yaml", "logs",
-                            "-f", "--tail", "0", "seed"],
-                           env=self.environment, capture_output=True, timeout=2, check=False)
-        self.assertFalse(followed.exception.stdout)
+
+        # The later polls of -f do not print the old line either: the first line is a new one.
+        earlier = self.log_requests()
+        follower = self.enterContext(subprocess.Popen(
+            [SKIFF, "compose", "-f", PROJECTS / "shop" / "compose.yaml", "logs", "-f", "--tail",
+             "0", "seed"], env=self.environment, text=True, stdout=subprocess.PIPE))
+        self.addCleanup(follower.kill)
+        eventually(lambda: self.log_requests() >= earlier + 2)
 
         # Only the service that has changed is replaced, and the volume keeps its data.
         before = {service: name for name, service in self.pods("shop")}
         self.compose("shop", "up", "-d", PORT="8090", CUSTOMER="Bob")
         eventually(lambda: fetch(8090), "hello Ada\nhello Bob\n")
         self.assertIn([before["back"], "back"], self.pods("shop"))
+        self.assertTrue(select.select([follower.stdout], [], [], hosts.PATIENCE)[0])
+        self.assertEqual(follower.stdout.readline(), "seed | hello Bob\n")
+        follower.kill()
 
         claims = "/api/v1/namespaces/shop/persistentvolumeclaims"
         self.compose("shop", "down")

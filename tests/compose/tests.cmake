@@ -1,3 +1,2 @@
 # `skiff compose`. projects_test runs real containers and needs root.
-skiff_script_tests(compose SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION
-  "PYTHONPATH=set:${CMAKE_CURRENT_SOURCE_DIR}/services")
+skiff_script_tests(compose SKIP_RETURN_CODE 77)

@@ -6,11 +6,11 @@ import pathlib
 import re
 import signal
 import subprocess
-import time
 import unittest
 
 import browser
 from browser import ENTER, Browser
+from support import eventually
 
 RUN = pathlib.Path(__file__).resolve().parents[2] / "examples/autoscaling/run.sh"
 SCALING_SECONDS = 180
@@ -43,10 +43,11 @@ class AutoscalingExample(unittest.TestCase):
         self.browser.go("overview")
 
     def await_graph(self, title, holds):
-        deadline = time.monotonic() + SCALING_SECONDS
-        while not ((values := self.browser.graph(title)) and holds(values[-1])):
-            self.assertLess(time.monotonic(), deadline, f"{title}: {self.browser.texts('main')}")
-            time.sleep(0.5)
+        try:
+            eventually(lambda: (values := self.browser.graph(title)) and holds(values[-1]),
+                       patience=SCALING_SECONDS, interval=0.5)
+        except AssertionError:
+            self.fail(f"{title}: {self.browser.texts('main')}")
 
     def test_processors_follow_the_queue(self):
         self.browser.see("5 ?of 5 ready", "#nodes-tile")

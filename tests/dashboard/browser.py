@@ -8,12 +8,10 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "services"))
-import hosts
-from hosts import eventually
+from support import hosts, require
+from support.hosts import eventually
 
 ENTER, ESCAPE, TAB = "\ue007", "\ue00c", "\ue004"
 FLAGS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
@@ -128,7 +126,5 @@ class Browser:
 
 def main():
     """Runs the calling module's tests in a network namespace with no route out."""
-    if shutil.which("chromedriver") is None:
-        print("SKIPPED: the dashboard's page is NOT tested: it needs chromium and chromium-driver")
-        sys.exit(77)
+    require("chromedriver")
     hosts.main()

@@ -2,13 +2,10 @@
 
 import json
 import pathlib
-import sys
+
+from support.home import Home
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "cli"))
-from support import SKIFF, Home
-
-__all__ = ["SKIFF", "DemoCluster", "Home"]
 
 
 class DemoCluster(Home):

@@ -3,8 +3,10 @@
 import unittest
 
 import browser
-from browser import ENTER, ESCAPE, TAB, Browser, eventually
-from demo_cluster import DemoCluster, Home
+from browser import ENTER, ESCAPE, TAB, Browser
+from demo_cluster import DemoCluster
+from support.home import Home
+from support.hosts import eventually
 
 MARKUP = "<img src=x onerror=alert(1)><b id=markup>bold</b>"
 
@@ -167,7 +169,7 @@ class SessionTest(BrowserTest):
         with Home() as home:
             server = home.start("server", "--name", "a", "--data-dir", "a", "--listen",
                                 "127.0.0.1:0", "--peer-listen", "127.0.0.1:2380")
-            self.assertIn("ready", server.stdout.readline())
+            server.await_ready()
             home.ok("member", "add", "--data-dir", "a", "b", "127.0.0.1:2381")
             self.browser.open(home.start("dashboard").stdout.readline().strip())
             self.browser.click("a[href='#/members']")

@@ -12,7 +12,8 @@ import subprocess
 import unittest
 import urllib.parse
 
-from demo_cluster import SKIFF, DemoCluster
+from demo_cluster import DemoCluster
+from support import SKIFF, start
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 HANDSHAKE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
@@ -161,11 +162,9 @@ class ServerTest(unittest.TestCase):
             self.assertEqual(response.status, 502)
             self.assertIn(f"cannot reach {other.server.url}", response.text)
             self.assertIn("cannot be reached", other.error("dashboard"))
-            with subprocess.Popen([SKIFF, "dev", "--runtime", "fake", "--listen", "127.0.0.1:0"],
-                                  env=other.environment, text=True, stdout=subprocess.PIPE,
-                                  stderr=subprocess.STDOUT) as dev:
-                lines = [dev.stdout.readline(), dev.stdout.readline()]
-                dev.terminate()
+            with start("dev", "--runtime", "fake", "--listen", "127.0.0.1:0", env=other.environment,
+                       stderr=subprocess.STDOUT) as dev:
+                lines = [dev.ready_line, dev.stdout.readline()]
         self.assertRegex(lines[0], r"^ready at \S+ \(export KUBECONFIG=\S+\)$")
         self.assertIn("`skiff dashboard`", lines[1])
 

@@ -4,6 +4,7 @@ set_tests_properties(dashboard/page_test PROPERTIES TIMEOUT 400)  # A loaded mac
 # examples/autoscaling in the browser takes minutes, so it is no part of the suite.
 add_custom_target(autoscaling_example
   COMMAND ${CMAKE_COMMAND} -E env SKIFF_BINARY=$<TARGET_FILE:skiff>
+    PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}
     /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_DIR}/autoscaling_example.py
   USES_TERMINAL VERBATIM)
 add_dependencies(autoscaling_example skiff)

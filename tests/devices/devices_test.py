@@ -6,16 +6,13 @@ import pathlib
 import signal
 import stat
 import subprocess
-import sys
 import tempfile
 import unittest
 
 import yaml
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "services"))
-import hosts
-from hosts import PATIENCE, Namespace, eventually
-from real_cluster import PODS, SKIFF, Cluster, kubectl_support
+from support import SKIFF, hosts, image
+from support.hosts import PATIENCE, Namespace, eventually
+from support.real_cluster import PODS, Cluster
 
 GPU, DISK = "example.com/gpu", "example.com/disk"
 MAJOR, GROUP = 60, 44
@@ -26,7 +23,7 @@ STAY = "; trap exit TERM; sleep 1000 & wait"
 
 
 def container(name, script, gpus=0, **more):
-    return {"name": name, "image": kubectl_support.IMAGE, "command": ["sh", "-c", script],
+    return {"name": name, "image": image.IMAGE, "command": ["sh", "-c", script],
             "resources": {"limits": {GPU: gpus} if gpus else {}}, **more}
 
 
@@ -68,7 +65,7 @@ class Assignment(WithDevices):
         self.cluster = Cluster(host, self.addCleanup, "--devices", self.file, *flags)
 
     def create(self, name, *containers, **spec):
-        made = kubectl_support.pod(name, **spec)
+        made = image.pod(name, **spec)
         made["spec"]["containers"] = list(containers)
         self.cluster.call("POST", PODS, made)
 

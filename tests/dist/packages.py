@@ -57,6 +57,7 @@ BACKEND = """
 python3 -m venv ~/venv
 ~/venv/bin/pip install --quiet --no-index --find-links /wheels /skiff_k8s-*.whl fastapi uvicorn
 cd /copy/tests/examples
+export PYTHONPATH=/copy/tests
 SKIFF_INSTALLED=1 SKIFF_BINARY=~/venv/bin/skiff ~/venv/bin/python -B -m unittest -v backend_test
 """
 
@@ -178,6 +179,7 @@ class WheelTest(PackageTest):
         shutil.copytree(ROOT / "examples/backend", self.root / "copy/examples/backend")
         (self.root / "copy/tests/examples").mkdir(parents=True)
         shutil.copy(ROOT / "tests/examples/backend_test.py", self.root / "copy/tests/examples")
+        shutil.copytree(ROOT / "tests/support", self.root / "copy/tests/support")
         (self.root / "backend.sh").write_text(BACKEND)
         printed = self.inside(f"""
             chmod -R a+rX /copy /wheels /backend.sh /*.whl

@@ -6,11 +6,10 @@ import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tools/dist"))
 import licences
 import static_link
 from host import DistError
+from support import ROOT
 
 
 class PipTest(unittest.TestCase):

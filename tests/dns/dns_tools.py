@@ -2,22 +2,18 @@
 
 import collections
 import dataclasses
+import functools
 import re
 import socket
 import struct
 import subprocess
 import threading
-import time
+
+import support
 
 SOON = 30  # A generous bound for what should happen at once, in seconds.
 A, SOA, SRV = 1, 6, 33
-
-
-def until(condition):
-    end = time.monotonic() + SOON
-    while not condition():
-        assert time.monotonic() < end, "timed out"
-        time.sleep(0.02)
+eventually = functools.partial(support.eventually, patience=SOON)
 
 
 @dataclasses.dataclass

@@ -3,7 +3,6 @@
 import base64
 import contextlib
 import json
-import os
 import pathlib
 import socket
 import ssl
@@ -12,15 +11,15 @@ import tempfile
 import unittest
 import urllib.request
 
-SKIFF = os.environ.get("SKIFF_BINARY", "build/skiff")
+from support import SKIFF, free_port, require, start
+
 CUSTOM = ["--cluster-cidr", "10.42.0.0/16", "--service-cidr", "172.30.0.16/28",
           "--service-node-port-range", "8000-8002", "--cluster-domain", "Example.Test."]
 API_NAME = "kubernetes.default.svc.example.test"
 
 
 def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return f"127.0.0.1:{server.getsockname()[1]}"
+    return f"127.0.0.1:{free_port()}"
 
 
 class Api:
@@ -44,22 +43,17 @@ class NetworkOptionsTest(unittest.TestCase):
     def setUp(self):
         self.dir = self.enterContext(tempfile.TemporaryDirectory(prefix="skiff-options-"))
 
-    def command(self, name, words):
-        return [SKIFF, *words, "--runtime", "fake", "--listen", "127.0.0.1:0", "--data-dir",
+    def arguments(self, name, words):
+        return [*words, "--runtime", "fake", "--listen", "127.0.0.1:0", "--data-dir",
                 f"{self.dir}/{name}", "--kubeconfig", f"{self.dir}/{name}.config"]
 
     @contextlib.contextmanager
     def running(self, name, *words):
-        with subprocess.Popen(self.command(name, words), stdout=subprocess.PIPE, text=True) as run:
-            try:
-                line = run.stdout.readline()
-                self.assertIn("ready at", line)
-                yield Api(f"{self.dir}/{name}.config", line.split()[2])
-            finally:
-                run.terminate()
+        with start(*self.arguments(name, words)) as run:
+            yield Api(f"{self.dir}/{name}.config", run.url)
 
     def refusal(self, name, *words):
-        done = subprocess.run(self.command(name, words), capture_output=True, text=True,
+        done = subprocess.run([SKIFF, *self.arguments(name, words)], capture_output=True, text=True,
                               timeout=60, check=False)
         self.assertEqual(done.returncode, 1)
         return done.stderr
@@ -177,4 +171,5 @@ class NetworkOptionsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    require("kubectl")
     unittest.main()

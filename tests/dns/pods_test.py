@@ -4,16 +4,13 @@ The test runs in mount and network namespaces of its own, in which it replaces /
 """
 
 import json
-import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 
 from dns_tools import Upstream
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "kubectl"))
-import support
+from support import image, isolate, require
+from support.kubectl import KubectlTest, eventually, main
 
 HOST_CONF = "nameserver 127.0.0.53\nsearch corp.test\n"
 CLUSTER_CONF = ("search default.svc.cluster.local svc.cluster.local cluster.local corp.test\n"
@@ -28,7 +25,7 @@ PODS = {
 }
 
 
-class PodsResolve(support.KubectlTest):
+class PodsResolve(KubectlTest):
     @classmethod
     def setUpClass(cls):
         cls.conf = pathlib.Path(cls.enterClassContext(tempfile.NamedTemporaryFile()).name)
@@ -36,7 +33,7 @@ class PodsResolve(support.KubectlTest):
         subprocess.run(["mount", "--bind", cls.conf, "/etc/resolv.conf"], check=True)
         cls.upstream = Upstream("127.0.0.53", 53)
         super().setUpClass()
-        cls.create(*(support.pod(name, **spec) for name, spec in PODS.items()))
+        cls.create(*(image.pod(name, **spec) for name, spec in PODS.items()))
 
     def run_in(self, pod, command):
         return self.kubectl("exec", pod, "--", "sh", "-c", f"{command} || true")[0]
@@ -67,7 +64,7 @@ class PodsResolve(support.KubectlTest):
         self.kubectl("label", "pod", "first", "app=db")
         self.kubectl("create", "service", "clusterip", "db", "--clusterip=None")
         address = json.loads(self.kubectl("get", "pod", "first", "-ojson")[0])["status"]["podIP"]
-        support.until(lambda: f"Address: {address}\n" in self.lookup("default", name))
+        eventually(lambda: f"Address: {address}\n" in self.lookup("default", name))
 
     def test_other_names_follow_the_hosts_resolv_conf(self):
         for pod in ("first", "default"):
@@ -75,12 +72,10 @@ class PodsResolve(support.KubectlTest):
         other = Upstream("127.0.0.54", 53)
         self.addCleanup(self.conf.write_text, HOST_CONF, encoding="utf-8")
         self.conf.write_text("nameserver 127.0.0.54\n", encoding="utf-8")
-        support.until(lambda: self.lookup("first", "zero-ttl.test.") and other.seen)
+        eventually(lambda: self.lookup("first", "zero-ttl.test.") and other.seen)
 
 
 if __name__ == "__main__":
-    if os.geteuid() == 0 and "SKIFF_TEST_UNSHARED" not in os.environ:
-        os.execvpe("unshare", ["unshare", "--mount", "--net", "sh", "-ec",
-                               'ip link set lo up; exec "$@"', "sh", sys.executable, "-B",
-                               *sys.argv], dict(os.environ, SKIFF_TEST_UNSHARED="1"))
-    support.main()
+    require(root=True)
+    isolate(mounts=True)
+    main()

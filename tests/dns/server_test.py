@@ -3,14 +3,13 @@
 import json
 import os
 import random
-import shutil
 import socket
 import struct
 import subprocess
-import sys
 import unittest
 
-from dns_tools import SOON, SRV, Upstream, bind_pair, dig, framed, query, read_framed, until
+from dns_tools import SOON, SRV, Upstream, bind_pair, dig, eventually, framed, query, read_framed
+from support import require
 
 SERVER = os.environ.get("SKIFF_DNS_TEST_SERVER", "build/dns_test_server")
 SVC = "default.svc.cluster.local"
@@ -65,7 +64,7 @@ class Server:
         return dig(self.address[1], *words)
 
     def wait_for(self, name, data, kind="A"):
-        until(lambda: sorted(self.dig(name, kind).data) == sorted(data))
+        eventually(lambda: sorted(self.dig(name, kind).data) == sorted(data))
 
     def udp(self):
         client = socket.socket(type=socket.SOCK_DGRAM)
@@ -131,11 +130,11 @@ class ClusterNames(SharedServer):
         with self.dns.udp() as client:
             self.assertEqual([rcode(), rcode()], [3, 3])
             self.dns.write("create", service("late"))
-            until(lambda: rcode() == 0)
+            eventually(lambda: rcode() == 0)
             client.send(query(f"late.{SVC}", number=0x1234))
             self.assertEqual(client.recv(512)[:2], b"\x12\x34")
             self.dns.write("delete", service("late"))
-            until(lambda: rcode() == 3)
+            eventually(lambda: rcode() == 3)
 
     def test_headless_service(self):
         name = f"db.{SVC}"
@@ -147,8 +146,8 @@ class ClusterNames(SharedServer):
                        endpoint_slice("db-6", "db", [endpoint("fd00::1")], "IPv6"))
         self.dns.wait_for(name, ["10.1.0.1", "10.1.0.2"])
         self.dns.wait_for(name, ["fd00::1"], "AAAA")
-        until(lambda: self.dns.dig(name).data[0] == "10.1.0.1")
-        until(lambda: self.dns.dig(name).data[0] == "10.1.0.2")
+        eventually(lambda: self.dns.dig(name).data[0] == "10.1.0.1")
+        eventually(lambda: self.dns.dig(name).data[0] == "10.1.0.2")
         self.assertEqual(self.dns.dig(f"db-0.{name}").data, ["10.1.0.1"])
         self.assertEqual(self.dns.dig(f"10-1-0-2.{name}").data, ["10.1.0.2"])
         self.assertEqual(self.dns.dig("-x", "10.1.0.1").data, [f"db-0.{name}."])
@@ -162,7 +161,7 @@ class ClusterNames(SharedServer):
         self.dns.write("update", endpoint_slice("db-1", "other", first["endpoints"]))
         self.dns.wait_for(name, ["10.1.0.2"])
         self.dns.write("delete", second, endpoint_slice("db-6", "db", []))
-        until(lambda: self.dns.dig(name).status == "NXDOMAIN")
+        eventually(lambda: self.dns.dig(name).status == "NXDOMAIN")
 
     def test_external_name(self):
         self.dns.write("create", alias("inner", f"kubernetes.{SVC}"), alias("loop", f"loop.{SVC}"),
@@ -220,8 +219,8 @@ class Forwarding(SharedServer):
                 self.assertNotIn("aa", answer.flags)
             self.assertEqual(self.upstream.count(name), upstream_queries, name)
         self.assertLess(int(self.dns.dig("www.test").sections["ANSWER"][0][1]), 30)
-        until(lambda: self.dns.dig("short-ttl.test").data and
-              self.upstream.count("short-ttl.test") == 2)
+        eventually(lambda: self.dns.dig("short-ttl.test").data and
+                   self.upstream.count("short-ttl.test") == 2)
 
     def test_unknown_reverse_names_are_forwarded(self):
         self.dns.dig("-x", "192.0.2.1")
@@ -257,7 +256,7 @@ class Forwarding(SharedServer):
         with Server(closed, refusing.address, self.upstream.address) as dns:
             for name in ("first.test", "second.test"):
                 self.assertEqual(dns.dig(name).data, ["192.0.2.1"])
-        self.assertEqual(refusing.seen, [("first.test", "udp")])
+        self.assertEqual(refusing.seen, [("first.test", "udp"), ("second.test", "udp")])
 
     def test_cluster_names_work_without_upstreams(self):
         with Server() as dns:
@@ -322,7 +321,5 @@ class BadInput(SharedServer):
 
 
 if __name__ == "__main__":
-    if shutil.which("dig") is None:
-        print("SKIPPED: cluster DNS is not tested: needs dig (apt install bind9-dnsutils)")
-        sys.exit(77)
+    require("dig")
     unittest.main()

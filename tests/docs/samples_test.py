@@ -14,6 +14,7 @@ import tempfile
 
 import pages
 from pages import ROOT
+from support import report_skip
 
 LANGUAGES = {"c", "cpp", "python", "sh"}
 # Each of these pages must have a sample that runs in each of its languages, and no fragment.
@@ -86,6 +87,8 @@ def check(block):
     with tempfile.TemporaryDirectory(prefix="skiff-docs-") as scratch:
         command = prepare(block, pathlib.Path(scratch))
         output = run([*OWN_NETWORK, *command] if "root" in block.marks else command, scratch)
+    if re.search(r"\d skipped\b.* in [\d.]+s|\[  SKIPPED \]", output):
+        report_skip(f"a test in the {block.language} sample at line {block.line} was skipped")
     if block.output is not None and not matches(block.output, output):
         raise SampleError(f"printed:\n{output}but the page shows:\n{block.output}")
 
@@ -117,7 +120,7 @@ def main(selected):
     for page, block in chosen:
         place = f"{page.name}:{block.line}"
         if "root" in block.marks and os.geteuid() != 0:
-            print(f"SKIPPED: {place} needs root")
+            report_skip(f"{place}: needs root")
             skipped = True
             continue
         try:

@@ -5,7 +5,8 @@ import os
 import subprocess
 import unittest
 
-from machines import SKIFF, Server, eventually, temporary_directory
+from support import SKIFF, eventually, temporary_directory
+from support.machines import Server
 
 SECRETS = "/api/v1/namespaces/default/secrets"
 

@@ -6,15 +6,12 @@ import os
 import pathlib
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "bench"), str(ROOT / "tests/services")]
 from envtest import ControlPlane, make_certificates
-from hosts import eventually, main
+from support.hosts import eventually, main
 
 SKIFF = pathlib.Path(os.environ["SKIFF_BINARY"]).resolve()
 CORE = "/api/v1/namespaces/default"

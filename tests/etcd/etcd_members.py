@@ -5,7 +5,8 @@ import os
 import signal
 import subprocess
 
-from machines import Server, eventually, free_port
+from support import eventually, free_port
+from support.machines import Server
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 LEADER_LEASE = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/skiff-leader"

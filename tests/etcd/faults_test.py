@@ -4,7 +4,7 @@ import signal
 import unittest
 
 from etcd_members import MAPS, Etcd, config_map
-from machines import eventually, temporary_directory
+from support import eventually, temporary_directory
 
 
 class Faults(unittest.TestCase):

@@ -16,7 +16,7 @@ import threading
 import time
 
 from etcd_members import MAPS, Etcd, config_map, leader_of
-from machines import SKIFF, eventually, temporary_directory
+from support import SKIFF, eventually, temporary_directory
 
 CLOCK = itertools.count(1)
 STOP = threading.Event()

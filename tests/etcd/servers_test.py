@@ -5,15 +5,8 @@ import subprocess
 import unittest
 
 from etcd_members import MAPS, Etcd, config_map, leader_of, make_certificate
-from machines import (
-    PODS,
-    SKIFF,
-    Api,
-    Server,
-    eventually,
-    simulated_worker,
-    temporary_directory,
-)
+from support import SKIFF, eventually, temporary_directory
+from support.machines import PODS, Api, Server, simulated_worker
 
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 

@@ -14,6 +14,8 @@ import unittest
 import urllib.error
 import urllib.request
 
+from support import isolate, require, start
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIFF = pathlib.Path(os.environ["SKIFF_BINARY"]).resolve()
 SOON = 60
@@ -74,19 +76,13 @@ class BackendTest(unittest.TestCase):
 
     def test_two_processes_share_a_cluster(self):
         home = self.enterContext(tempfile.TemporaryDirectory())
-        dev = self.start([SKIFF, "dev", "--listen", "127.0.0.1:0", "--kubeconfig", f"{home}/k"],
-                         env={**os.environ, "HOME": home}, stdout=subprocess.PIPE, text=True)
-        self.assertRegex(dev.stdout.readline(), "^ready at ")
+        self.enterContext(start("dev", "--listen", "127.0.0.1:0", "--kubeconfig", f"{home}/k",
+                                env={**os.environ, "HOME": home}))
         self.exercise(*(self.backend(BACKEND_CONNECT="1", KUBECONFIG=f"{home}/k")
                         for _ in range(2)))
 
 
 if __name__ == "__main__":
-    if os.geteuid() != 0:
-        print("SKIPPED: the back end runs real processes, which needs root")
-        sys.exit(77)
-    if "SKIFF_TEST_ISOLATED" not in os.environ:
-        os.execvpe("unshare", ["unshare", "-n", sys.executable, "-B", *sys.argv],
-                   dict(os.environ, SKIFF_TEST_ISOLATED="1"))
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    require(root=True)
+    isolate()
     unittest.main()

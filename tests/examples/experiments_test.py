@@ -5,15 +5,12 @@ import json
 import os
 import pathlib
 import signal
-import subprocess
-import sys
 import tempfile
 import unittest
 import urllib.error
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "examples/experiments"))
-
 import run
+from support import isolate, require
 
 
 def processes_of(pod_uid):
@@ -73,10 +70,6 @@ class Experiments(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if os.geteuid() != 0:
-        print("SKIPPED: examples/experiments is NOT tested: running containers needs root")
-        sys.exit(77)
-    if "--isolated" not in sys.argv:
-        os.execvp("unshare", ["unshare", "--net", sys.executable, "-B", __file__, "--isolated"])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    unittest.main(argv=sys.argv[:1])
+    require(root=True)
+    isolate()
+    unittest.main()

@@ -1,15 +1,12 @@
 """examples/federation moves replicas away from a cluster that fails, and back."""
 
 import os
-import pathlib
 import signal
 import subprocess
 import sys
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/workers"))
-import machines
+from support import ROOT, SKIFF, eventually, machines, temporary_directory
 
 EXAMPLE = ROOT / "examples/federation"
 WEB = "/apis/apps/v1/namespaces/default/deployments/web"
@@ -23,28 +20,28 @@ def available(*clusters):
 
 class Federation(unittest.TestCase):
     def test_replicas_follow_the_healthy_clusters(self):
-        directory = machines.temporary_directory(self.addCleanup)
+        directory = temporary_directory(self.addCleanup)
         east, west, south = clusters = [
             machines.Server(directory, name, self.addCleanup, "--runtime", "fake",
                             command="dev").start() for name in ("east", "west", "south")]
-        library = os.path.join(os.path.dirname(machines.SKIFF), "libskiff.so")
+        library = os.path.join(os.path.dirname(SKIFF), "libskiff.so")
         program = self.enterContext(subprocess.Popen(
             [sys.executable, "-B", EXAMPLE / "federate.py", "--grace", "1", EXAMPLE / "web.yaml",
              *(cluster.kubeconfig for cluster in clusters)],
             env=dict(os.environ, PYTHONPATH=str(ROOT / "bindings/python"), SKIFF_LIBRARY=library)))
         self.addCleanup(program.kill)
-        machines.eventually(lambda: available(*clusters), [2, 2, 2])
+        eventually(lambda: available(*clusters), [2, 2, 2])
 
         east.process.send_signal(signal.SIGSTOP)
-        machines.eventually(lambda: available(west, south), [3, 3])
+        eventually(lambda: available(west, south), [3, 3])
         west.kill()
-        machines.eventually(lambda: available(south), [6])
+        eventually(lambda: available(south), [6])
         east.process.send_signal(signal.SIGCONT)
         west.start()
-        machines.eventually(lambda: available(*clusters), [2, 2, 2])
+        eventually(lambda: available(*clusters), [2, 2, 2])
 
         south.api.call("PATCH", "/api/v1/nodes/node-0", {"spec": {"unschedulable": True}})
-        machines.eventually(lambda: available(*clusters), [3, 3, 0])
+        eventually(lambda: available(*clusters), [3, 3, 0])
 
 
 if __name__ == "__main__":

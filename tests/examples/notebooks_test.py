@@ -8,9 +8,9 @@ import sys
 import unittest
 import urllib.parse
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/ingress"))
-from ingress_case import PATIENCE, eventually, fetch, lan, main
+from ingress.ingress_case import fetch
+from support import PATIENCE, ROOT, eventually, temporary_directory
+from support.lan import main
 
 HOST = "notebooks.localhost"
 SKIFF = pathlib.Path(os.environ["SKIFF_BINARY"]).resolve()
@@ -18,7 +18,7 @@ SKIFF = pathlib.Path(os.environ["SKIFF_BINARY"]).resolve()
 
 class Notebooks(unittest.TestCase):
     def setUp(self):
-        self.directory = lan.machines.temporary_directory(self.addCleanup)
+        self.directory = temporary_directory(self.addCleanup)
         self.hub = self.enterContext(subprocess.Popen(
             [sys.executable, "-B", ROOT / "examples/notebooks/run.py", self.directory], text=True,
             stdout=subprocess.PIPE,

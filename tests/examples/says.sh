@@ -12,7 +12,9 @@ fi
 words=$1
 shift
 output=$("$@")
-echo "$output" | head -c 2000
+echo "$output" | sed '/^SKIPPED:/d' | head -c 2000
+echo
+echo "$output" | sed -n '/^SKIPPED:/p'
 case $output in
   *"$words"*) ;;
   *)

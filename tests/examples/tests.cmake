@@ -42,6 +42,8 @@ if(NOT SKIFF_SANITIZE)
 endif()
 # Real nginx, Python and PostgreSQL, pulled from a registry. Needs root.
 skiff_script_tests(examples SKIP_RETURN_CODE 77)
+set_property(TEST examples/experiments_test APPEND PROPERTY ENVIRONMENT
+  PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/experiments)
 set_tests_properties(examples/experiments_test PROPERTIES TIMEOUT 400)
 add_test(NAME examples/self_hosted COMMAND ${says} --root "none of the 5 pods was restarted"
   sh ${CMAKE_SOURCE_DIR}/examples/self-hosted/demo.sh $<TARGET_FILE:skiff>)

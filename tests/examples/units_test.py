@@ -7,13 +7,10 @@ import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/services"))
-import hosts
-import real_cluster
+from support import ROOT, SKIFF, hosts, real_cluster
 
 EXAMPLE = ROOT / "examples/units"
-LIBRARY = os.path.join(os.path.dirname(real_cluster.SKIFF), "libskiff.so")
+LIBRARY = os.path.join(os.path.dirname(SKIFF), "libskiff.so")
 ENVIRONMENT = dict(os.environ, PYTHONPATH=str(ROOT / "bindings/python"), SKIFF_LIBRARY=LIBRARY)
 PROGRAM = [sys.executable, "-B", EXAMPLE / "units.py"]
 

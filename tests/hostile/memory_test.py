@@ -1,10 +1,10 @@
 """What a burst of work took is the machine's again when it is over."""
 
 import threading
-import time
 import unittest
 
 import http1
+from support import eventually
 from victim import Attack
 
 
@@ -21,10 +21,7 @@ class Bursts(Attack):
             client.join()
         most = self.victim.memory("VmHWM")
         self.assertGreater(most, 150, "it was no burst")
-        end = time.monotonic() + 60
-        while self.victim.memory() > 100:
-            self.assertLess(time.monotonic(), end, f"{most} MB, then {self.victim.memory()}")
-            time.sleep(0.1)
+        eventually(lambda: self.victim.memory() <= 100, what=f"{most} MB to shrink to 100 MB")
 
 
 if __name__ == "__main__":

@@ -18,12 +18,22 @@ import unittest
 
 BUILD = pathlib.Path(os.environ["SKIFF_BINARY"]).parent
 os.environ["SKIFF_LIBRARY"] = str(BUILD / "libskiff.so")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "bindings/python"))
 
 import skiff
-
-from objects import (COUNTS, FINALIZERS, INT32, KINDS, LABELS, NUMBERS, PARSED, QUANTITIES, QUOTA,
-                     TIMES, WIDGETS, Make)
+from objects import (
+    COUNTS,
+    FINALIZERS,
+    INT32,
+    KINDS,
+    LABELS,
+    NUMBERS,
+    PARSED,
+    QUANTITIES,
+    QUOTA,
+    TIMES,
+    WIDGETS,
+    Make,
+)
 
 SEEDS = range(100, 200) if os.environ.get("SKIFF_HOSTILE_LONG") else range(3)
 # Seconds of a call, and besides for each that it lets pass; reconciles of one controller in a quiet

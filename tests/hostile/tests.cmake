@@ -6,6 +6,7 @@ file(GLOB hostile_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/*_test.py)
 set(hostile_commands)
 foreach(test IN LISTS hostile_tests)
   list(APPEND hostile_commands COMMAND ${CMAKE_COMMAND} -E env SKIFF_HOSTILE_LONG=1
+    PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/bindings/python
     SKIFF_BINARY=$<TARGET_FILE:skiff> /usr/bin/python3 -B ${test})
 endforeach()
 add_custom_target(hostile_long ${hostile_commands} USES_TERMINAL VERBATIM)

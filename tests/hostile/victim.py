@@ -19,13 +19,13 @@ import re
 import resource
 import socket
 import ssl
-import subprocess
 import tempfile
 import threading
 import time
 import unittest
 
-SKIFF = os.environ.get("SKIFF_BINARY", "build/skiff")
+from support import start
+
 LONG = "SKIFF_HOSTILE_LONG" in os.environ
 PATIENCE = 60  # Seconds until something counts as not answered.
 MEGABYTE = 1 << 20
@@ -36,7 +36,9 @@ def many(short, long):
     return long if LONG else short
 
 
-takes_long = unittest.skipUnless(LONG, "for who has the time: README.md")
+def takes_long(case):
+    """Makes the case a part of the long suite only."""
+    return case if LONG else None
 
 
 def contexts_of(kubeconfig, protocol):
@@ -69,18 +71,12 @@ class Victim:
         # pylint: disable=consider-using-with
         self.directory = tempfile.TemporaryDirectory(prefix="skiff-hostile-")
         kubeconfig = f"{self.directory.name}/kubeconfig"
-        with open(f"{self.directory.name}/log", "wb") as log:
-            self.process = subprocess.Popen(
-                ["/bin/sh", "-c", f"ulimit -n {self.files}; exec \"$@\"", "sh", SKIFF, "dev",
-                 "--runtime", "fake", "--nodes", "1", "--kubeconfig", kubeconfig,
-                 "--listen", "127.0.0.1:0" if self.tls else "http://127.0.0.1:0"],
-                stdout=subprocess.PIPE, stderr=log, text=True)
-        line = self.process.stdout.readline()
-        if not line.startswith("ready at "):
-            self.process.kill()
-            self.process.wait()
-            raise RuntimeError(f"skiff dev said {line!r}")
-        self.authority = line.split()[2].split("//")[1]
+        self.process = start(
+            "dev", "--runtime", "fake", "--nodes", "1", "--kubeconfig", kubeconfig,
+            "--listen", "127.0.0.1:0" if self.tls else "http://127.0.0.1:0",
+            prefix=["/bin/sh", "-c", f"ulimit -n {self.files}; exec \"$@\"", "sh"],
+            log=f"{self.directory.name}/log")
+        self.authority = self.process.url.split("//")[1]
         host, port = self.authority.rsplit(":", 1)
         self.address = (host, int(port))
         if self.tls:
@@ -90,14 +86,8 @@ class Victim:
 
     def __exit__(self, *_):
         alive = self.process.poll() is None
-        self.process.terminate()
-        try:
-            self.process.wait(timeout=PATIENCE)
-        finally:
-            self.process.kill()
-            self.process.stdout.close()
-        with open(f"{self.directory.name}/log", encoding="utf-8", errors="replace") as log:
-            said = log.read()
+        self.process.stop(patience=PATIENCE)
+        said = self.process.log()
         self.directory.cleanup()
         if not alive:
             raise AssertionError(f"skiff ended with {self.process.returncode}: {said[-4000:]}")

@@ -7,11 +7,11 @@ import lzma
 import subprocess
 import unittest
 
-import support
-from support import Image, file, sha, tar
+import image_case
+from image_case import Image, file, sha, tar
 
 LAYER = tar(file("a", b"A"))
-NATIVE = f"linux/{support.ARCHITECTURE}"
+NATIVE = f"linux/{image_case.ARCHITECTURE}"
 
 
 def zstd(data):
@@ -38,7 +38,7 @@ def docker_manifest(image, *tags):
 
 class Archives(unittest.TestCase):
     def setUp(self):
-        self.skiff = support.Skiff(self.addCleanup)
+        self.skiff = image_case.Skiff(self.addCleanup)
 
     def load(self, archive, *words, code=0):
         return self.skiff.run("image", "load", "-", *words, given=archive, code=code)
@@ -115,7 +115,7 @@ class Archives(unittest.TestCase):
     def test_unknown_files_and_media_types_are_ignored(self):
         image = Image(LAYER)
         chart = image.put(
-            support.MANIFEST,
+            image_case.MANIFEST,
             {"config": image.put("application/vnd.cncf.helm.config.v1+json", {}), "layers": []},
         )
         xml = {"mediaType": "application/xml", "digest": sha(b"absent"), "size": 6}
@@ -139,4 +139,4 @@ class Archives(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    support.main("zstd")
+    image_case.main("zstd")

@@ -8,14 +8,13 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tarfile
 import tempfile
-import time
-import unittest
 
-SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", "build/skiff"))
-BUSYBOX = pathlib.Path("/bin/busybox")
+import support
+from support import SKIFF, eventually, start
+from support.image import BUSYBOX
+
 ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 INDEX = "application/vnd.oci.image.index.v1+json"
@@ -123,14 +122,6 @@ class Image:
         )
 
 
-def until(condition):
-    end = time.monotonic() + SOON
-    while not (result := condition()):
-        assert time.monotonic() < end, "the condition never held"
-        time.sleep(0.03)
-    return result
-
-
 class Skiff:
     """A data directory, and perhaps a cluster over it. `cleanup` registers what must be undone."""
 
@@ -181,28 +172,13 @@ class Skiff:
         return "--registries", path
 
     def start(self, *flags):
-        self.server = subprocess.Popen(
-            [
-                SKIFF,
-                "dev",
-                "--listen",
-                "127.0.0.1:0",
-                "--data-dir",
-                self.data,
-                "--kubeconfig",
-                self.environment["KUBECONFIG"],
-                *flags,
-            ],
-            env=self.environment,
-            stdout=subprocess.PIPE,
-        )
+        self.server = start("dev", "--listen", "127.0.0.1:0", "--data-dir", self.data,
+                            "--kubeconfig", self.environment["KUBECONFIG"], *flags,
+                            env=self.environment)
         self.cleanup(self.stop)
-        assert b"ready" in self.server.stdout.readline(), "the cluster did not start"
 
     def stop(self):
-        self.server.terminate()
-        self.server.wait(SOON)
-        self.server.stdout.close()
+        self.server.stop()
 
     def apply(self, manifest):
         self.run("apply", "-f", "-", given=json.dumps(manifest).encode())
@@ -238,7 +214,7 @@ class Skiff:
                 return [f"{failure['reason']}: {failure['message']}"]
             return "terminated" in state and [self.run("logs", name)]
 
-        return until(settled)[0]
+        return eventually(settled)[0]
 
     def events(self, name):
         items = json.loads(self.run("get", "events", "-o", "json"))["items"]
@@ -251,12 +227,6 @@ class Skiff:
 
 def main(*programs):
     """Runs the tests in mount and network namespaces of their own, which have no route out."""
-    missing = [program for program in programs if shutil.which(program) is None]
-    if os.geteuid() != 0 or not BUSYBOX.exists() or missing:
-        print(f"SKIPPED: needs root, /bin/busybox and {programs}")
-        sys.exit(77)
-    if "SKIFF_IMAGES_ISOLATED" not in os.environ:
-        os.environ["SKIFF_IMAGES_ISOLATED"] = "1"
-        os.execvp("unshare", ["unshare", "-m", "-n", sys.executable, "-B", *sys.argv])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    unittest.main()
+    support.require(BUSYBOX, *programs, root=True)
+    support.isolate(mounts=True)
+    support.main()

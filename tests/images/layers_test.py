@@ -7,10 +7,10 @@ import subprocess
 import tarfile
 import unittest
 
-import support
-from support import Image, directory, file, hardlink, symlink, tar
+import image_case
+from image_case import Image, directory, file, hardlink, symlink, tar
 
-BASE = support.busybox()
+BASE = image_case.busybox()
 NUMBERS = itertools.count()
 
 
@@ -18,7 +18,7 @@ class Layers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         # Every character that the options of an overlay mount give a meaning, and a long path.
-        cls.skiff = support.Skiff(cls.addClassCleanup, "a,b:c d\\e=é\"'/" + "x" * 200)
+        cls.skiff = image_case.Skiff(cls.addClassCleanup, "a,b:c d\\e=é\"'/" + "x" * 200)
         mask = os.umask(0o077)
         cls.addClassCleanup(os.umask, mask)
         cls.skiff.start()
@@ -241,7 +241,7 @@ class Layers(unittest.TestCase):
 
 class ReleasedStore(unittest.TestCase):
     def test_images_stored_by_the_first_release_run(self):
-        skiff = support.Skiff(self.addCleanup)
+        skiff = image_case.Skiff(self.addCleanup)
         skiff.data.mkdir()
         subprocess.run(
             [
@@ -267,7 +267,7 @@ class ReleasedStore(unittest.TestCase):
         skiff.run("image", "prune")
         skiff.start()
         # The image has no programs, to keep the file small.
-        spec = {"volumes": [{"name": "b", "hostPath": {"path": str(support.BUSYBOX)}}]}
+        spec = {"volumes": [{"name": "b", "hostPath": {"path": str(image_case.BUSYBOX)}}]}
         for i, name in enumerate(["old:v1", "a___b:v1", "team/old:v1", names[2]]):
             skiff.pod(
                 f"old{i}",
@@ -282,4 +282,4 @@ class ReleasedStore(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    support.main()
+    image_case.main()

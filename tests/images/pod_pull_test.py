@@ -7,11 +7,12 @@ import subprocess
 import threading
 import unittest
 
-import support
+import image_case
+from image_case import Image, file, tar
 from registries import MockRegistry, RealRegistry, reply
-from support import Image, file, tar, until
+from support import eventually
 
-BASE = support.busybox()
+BASE = image_case.busybox()
 
 
 def version(text):
@@ -21,7 +22,7 @@ def version(text):
 class Pods(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.skiff = support.Skiff(cls.addClassCleanup)
+        cls.skiff = image_case.Skiff(cls.addClassCleanup)
         cls.public = RealRegistry(cls.skiff)
         cls.private = RealRegistry(cls.skiff, private=True)
         cls.skiff.start(
@@ -39,7 +40,7 @@ class Pods(unittest.TestCase):
         return self.skiff.outcome(name)
 
     def has_event(self, name, text):
-        until(lambda: text in self.skiff.events(name))
+        eventually(lambda: text in self.skiff.events(name))
 
     def secret(self, name, auths, legacy=False):
         kind = "dockercfg" if legacy else "dockerconfigjson"
@@ -106,7 +107,7 @@ class Pods(unittest.TestCase):
         self.assertEqual(self.shows("peer", name, spec=spec, imagePullPolicy="Never"), "private")
 
     def test_a_pull_secret_does_not_go_to_a_mirror(self):
-        skiff = support.Skiff(self.addCleanup)
+        skiff = image_case.Skiff(self.addCleanup)
         mirror = MockRegistry(
             self.addCleanup,
             version("x"),
@@ -131,9 +132,9 @@ class Pods(unittest.TestCase):
         )
         self.assertIn("not found: status 404: not yet", self.shows("late", registry.name))
         self.has_event("late", "BackOff: Back-off pulling image")
-        until(lambda: self.skiff.state("late")["waiting"]["reason"] == "ImagePullBackOff")
+        eventually(lambda: self.skiff.state("late")["waiting"]["reason"] == "ImagePullBackOff")
         registry.hook = lambda request: None
-        until(lambda: "terminated" in self.skiff.state("late"))
+        eventually(lambda: "terminated" in self.skiff.state("late"))
         self.assertEqual(self.skiff.outcome("late"), "late")
 
     def test_an_invalid_name(self):
@@ -155,16 +156,16 @@ class Pods(unittest.TestCase):
     def test_an_image_in_use_stays(self):
         registry = MockRegistry(self.addCleanup, version("busy"))
         self.skiff.pod("busy", registry.name, "sleep 1000")
-        until(lambda: "running" in self.skiff.state("busy"))
+        eventually(lambda: "running" in self.skiff.state("busy"))
         self.assertIn("a container uses it", self.skiff.run("image", "rm", registry.name, code=1))
         self.assertNotIn(registry.name, self.skiff.run("image", "prune", "--all"))
         self.skiff.run("delete", "pod", "busy")
-        until(lambda: registry.name in self.skiff.run("image", "prune"))
+        eventually(lambda: registry.name in self.skiff.run("image", "prune"))
 
 
 class OwnCluster(unittest.TestCase):
     def test_hanging_pulls_hold_up_nothing(self):
-        skiff = support.Skiff(self.addCleanup)
+        skiff = image_case.Skiff(self.addCleanup)
         release = threading.Event()
         registry = MockRegistry(
             self.addCleanup,
@@ -179,18 +180,18 @@ class OwnCluster(unittest.TestCase):
         for i in range(12):
             skiff.pod(f"slow{i}", f"{registry.host}/app:v{i}")
         staging = skiff.data / "images/staging"
-        until(lambda: len(list(staging.iterdir())) == 12)
+        eventually(lambda: len(list(staging.iterdir())) == 12)
         skiff.pod("quick", "quick:v1")
         self.assertEqual(skiff.outcome("quick"), "ran\n")
         skiff.run("delete", "pod", "slow0")
         skiff.pod("slow1", "quick:v1")
         self.assertEqual(skiff.outcome("slow1"), "ran\n")
-        until(lambda: len(list(staging.iterdir())) == 10)
+        eventually(lambda: len(list(staging.iterdir())) == 10)
         skiff.stop()
         self.assertEqual((skiff.server.returncode, list(staging.iterdir())), (0, []))
 
     def test_a_filling_disk_loses_only_unused_pulled_images(self):
-        skiff = support.Skiff(self.addCleanup)
+        skiff = image_case.Skiff(self.addCleanup)
         store = skiff.data / "images"
         store.mkdir(parents=True)
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=20m", "none", store], check=True)
@@ -204,9 +205,9 @@ class OwnCluster(unittest.TestCase):
             os.utime(config, (0, 0))
         skiff.run("image", "pull", fresh.name)
         skiff.start()
-        until(lambda: old.name not in skiff.names())
+        eventually(lambda: old.name not in skiff.names())
         self.assertEqual(skiff.names(), [fresh.name, "docker.io/library/own:v1"])
 
 
 if __name__ == "__main__":
-    support.main("docker-registry", "skopeo", "openssl")
+    image_case.main("docker-registry", "skopeo", "openssl")

@@ -7,9 +7,10 @@ import subprocess
 import threading
 import unittest
 
-import support
-from registries import MockRegistry, RealRegistry, free_port, reply
-from support import Image, file, tar
+import image_case
+from image_case import Image, file, tar
+from registries import MockRegistry, RealRegistry, reply
+from support import SKIFF, eventually, free_port
 
 NOISE = random.Random(1).randbytes(600_000)
 BASIC = "Basic " + base64.b64encode(b"user:secret").decode()
@@ -17,7 +18,7 @@ BASIC = "Basic " + base64.b64encode(b"user:secret").decode()
 
 class PullCase(unittest.TestCase):
     def setUp(self):
-        self.skiff = support.Skiff(self.addCleanup)
+        self.skiff = image_case.Skiff(self.addCleanup)
         self.image = Image(tar(file("noise", NOISE)), tar(file("top", b"top")))
         self.big = self.image.layers[0]["digest"]
 
@@ -173,7 +174,7 @@ class Protocol(PullCase):
         self.assertEqual([each.method for each in registry.requests], ["HEAD"])
 
     def test_layers_download_in_parallel(self):
-        both = threading.Barrier(2, timeout=support.SOON / 2)
+        both = threading.Barrier(2, timeout=image_case.SOON / 2)
 
         def hook(request):
             if any(layer["digest"] in request.path for layer in self.image.layers):
@@ -222,7 +223,7 @@ class Protocol(PullCase):
             "the image is for linux/s390x",
             self.refused(self.mock(image=Image(tar(), architecture="s390x")).name),
         )
-        native = f"linux/{support.ARCHITECTURE}"
+        native = f"linux/{image_case.ARCHITECTURE}"
         self.image.in_index(
             "unknown/unknown", "linux/386", "linux/arm", native + "/v9", native + "*"
         )
@@ -369,20 +370,20 @@ class BadInput(PullCase):
         for end in ("terminate", "kill"):
             registry.requests.clear()
             pull = subprocess.Popen(
-                [support.SKIFF, "image", "pull", registry.name],
+                [SKIFF, "image", "pull", registry.name],
                 env=self.skiff.environment,
                 stderr=subprocess.DEVNULL,
             )
             self.addCleanup(pull.kill)
-            support.until(lambda: registry.count("GET", self.big))
+            eventually(lambda: registry.count("GET", self.big))
             self.assertEqual(self.skiff.names(), [])
             self.assertEqual(len(self.skiff.stored()), 1)  # Another process spares its staging.
             getattr(pull, end)()
-            pull.wait(support.SOON)
+            pull.wait(image_case.SOON)
             if end == "kill":
                 self.skiff.names()
             self.assertEqual(self.skiff.stored(), [])
 
 
 if __name__ == "__main__":
-    support.main("docker-registry", "skopeo", "openssl")
+    image_case.main("docker-registry", "skopeo", "openssl")

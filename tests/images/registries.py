@@ -8,15 +8,10 @@ import subprocess
 import threading
 import types
 
-import support
+from support import eventually, free_port
 
 # The bcrypt hash of "secret".
 HTPASSWD = "user:$2b$04$f4JHPSyVfBe./leNnxdjoOqlGXXgJYxBssPKHAbjk94ae6oOt/olS\n"
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
 
 
 class RealRegistry:
@@ -73,7 +68,7 @@ class RealRegistry:
             with socket.socket() as probe:
                 return probe.connect_ex(("127.0.0.1", port)) == 0
 
-        support.until(listening)
+        eventually(listening)
 
     def push(self, image, name, *flags):
         archive = self.dir / "image.tar"

@@ -5,20 +5,18 @@ import http.client
 import ssl
 import unittest
 
-from ingress_case import (
+from ingress.ingress_case import (
     CLASSES,
     INGRESSES,
     SECRETS,
-    eventually,
     ingress,
-    lan,
-    main,
     make_certificate,
     rule,
     tls_secret,
 )
+from support import eventually, image, lan, machines, real_cluster, temporary_directory
+from support.lan import main
 
-machines = lan.machines
 WEB = rule("web.test", ("/", "web"))
 
 
@@ -33,7 +31,7 @@ def class_names(api):
 
 class SimulatedCluster(unittest.TestCase):
     def test_status_and_classes(self):
-        server = machines.Server(machines.temporary_directory(self.addCleanup), "dev",
+        server = machines.Server(temporary_directory(self.addCleanup), "dev",
                                  self.addCleanup, "--runtime", "fake", "--nodes", "2",
                                  command="dev").start()
         api = server.api
@@ -86,7 +84,7 @@ class TwoMachines(unittest.TestCase):
     def test_every_node_serves_and_reads_only_the_secrets_that_it_needs(self):
         network = lan.Lan(self.addCleanup)
         server = network.server("s1", "--nodes", "1").start()
-        lan.real_cluster.kubectl_support.write_image(network.directory / "image.tar")
+        image.write_image(network.directory / "image.tar")
         server.skiff("image", "load", network.directory / "image.tar")
         worker = network.worker("w1").join(server)
         api = server.api
@@ -97,11 +95,11 @@ class TwoMachines(unittest.TestCase):
             "metadata": {"name": "proxy-only"}, "spec": {"podSelector": {}, "ingress": [{"from": [{
                 "namespaceSelector": {},
                 "podSelector": {"matchLabels": {"k8s-app": "skiff-ingress"}}}]}]}})
-        pod = lan.real_cluster.kubectl_support.pod(
+        pod = image.pod(
             "web", "cd /tmp; echo hello > index.html; exec httpd -f -p 8080", nodeName="w1")
         pod["metadata"]["labels"] = {"app": "web"}
         api.call("POST", machines.PODS, pod)
-        api.call("POST", lan.real_cluster.SERVICES, {"metadata": {"name": "web"}, "spec": {
+        api.call("POST", real_cluster.SERVICES, {"metadata": {"name": "web"}, "spec": {
             "selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}})
         api.call("POST", INGRESSES, ingress("foreign", WEB, ingressClassName="other",
                                             tls=[{"secretName": "foreign"}]))

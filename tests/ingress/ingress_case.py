@@ -5,18 +5,13 @@ import collections
 import contextlib
 import http.client
 import json
-import pathlib
 import socket
 import ssl
 import subprocess
-import sys
 import unittest
 
-TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path.append(str(TESTS / "multinode"))
-import backends
-import lan
-from machines import PATIENCE, eventually
+from ingress import backends
+from support import PATIENCE, eventually, hosts, real_cluster
 
 INGRESSES = "/apis/networking.k8s.io/v1/namespaces/default/ingresses"
 CLASSES = "/apis/networking.k8s.io/v1/ingressclasses"
@@ -25,7 +20,6 @@ SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
 NGINX = "nginx.ingress.kubernetes.io/"
 
 Reply = collections.namedtuple("Reply", "status headers body")
-main = lan.main
 
 
 def backend(service):
@@ -120,9 +114,9 @@ class IngressCase(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        host = lan.hosts.Namespace()
+        host = hosts.Namespace()
         host.sh(f"ip address replace {backends.ADDRESS}/32 dev lo")
-        cls.cluster = lan.real_cluster.Cluster(host, cls.addClassCleanup)
+        cls.cluster = real_cluster.Cluster(host, cls.addClassCleanup)
         cls.call = cls.cluster.call
         cls.a, cls.b = (backends.HttpBackend(name, cls.addClassCleanup) for name in "ab")
         cls.service("a", cls.a.port)

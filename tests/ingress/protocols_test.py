@@ -14,22 +14,22 @@ import grpc
 import h2.config
 import h2.connection
 import h2.events
-from ingress_case import (
+from ingress import backends
+from ingress.ingress_case import (
     INGRESSES,
     IngressCase,
-    backends,
     connect,
     described,
-    eventually,
     fetch,
     ingress,
-    main,
     make_certificate,
     read_until,
     request,
     rule,
     served_by,
 )
+from support import eventually
+from support.lan import main
 
 HOST = "app.test"
 POST = b"POST /smuggle HTTP/1.1\r\nHost: app.test\r\n"

@@ -5,26 +5,26 @@ import os
 import socket
 import ssl
 
-from ingress_case import (
+from ingress import backends
+from ingress.ingress_case import (
     CLASSES,
     INGRESSES,
     SECRETS,
     SLICES,
     IngressCase,
     backend,
-    backends,
     connect,
     described,
-    eventually,
     fetch,
     ingress,
-    main,
     make_certificate,
     request,
     rule,
     served_by,
     tls_secret,
 )
+from support import eventually
+from support.lan import main
 
 
 class Routing(IngressCase):

@@ -8,6 +8,8 @@ import sys
 import tempfile
 import unittest
 
+import support
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ["SKIFF_BINARY"]).resolve().parent
 ENVIRONMENT = {name: value for name, value in os.environ.items()
@@ -68,7 +70,7 @@ class WheelTest(unittest.TestCase):
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_the_example_back_end_runs(self):
         output(self.python, "-B", ROOT / "tests/examples/backend_test.py", SKIFF_INSTALLED="1",
-               SKIFF_BINARY=str(self.python.with_name("skiff")))
+               SKIFF_BINARY=str(self.python.with_name("skiff")), PYTHONPATH=str(ROOT / "tests"))
 
 
 class MissingLibraryTest(unittest.TestCase):
@@ -86,4 +88,4 @@ class MissingLibraryTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

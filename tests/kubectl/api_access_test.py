@@ -2,7 +2,8 @@
 
 import json
 
-import support
+from support import image
+from support.kubectl import KubectlTest, main
 
 # Like load_incluster_config and a request, with nothing but Python's own library.
 CLIENT = r"""
@@ -32,7 +33,7 @@ print(json.dumps([who["username"], who["extra"]["authentication.kubernetes.io/po
 
 def machine(name, *paths):
     """A pod that has the machine's own programs."""
-    made = support.pod(name)
+    made = image.pod(name)
     volumes = [{"name": path[1:], "hostPath": {"path": path}} for path in paths]
     container = made["spec"]["containers"][0]
     container["volumeMounts"] = [{"name": path[1:], "mountPath": path, "readOnly": True}
@@ -41,7 +42,7 @@ def machine(name, *paths):
     return made
 
 
-class ApiAccess(support.KubectlTest):
+class ApiAccess(KubectlTest):
     def test_a_pod_knows_the_api_and_the_api_knows_the_pod(self):
         asking = machine("asking", "/usr", "/lib", "/lib64")
         asking["spec"]["containers"][0]["command"] = ["/usr/bin/python3", "-c", CLIENT]
@@ -52,8 +53,8 @@ class ApiAccess(support.KubectlTest):
             'resource "pods" in API group "" in the namespace "default"'])
 
     def test_the_token_is_for_the_pods_own_user(self):
-        own = support.pod("own", securityContext={"runAsUser": 1234})
-        shared = support.pod("shared", securityContext={"fsGroup": 77})
+        own = image.pod("own", securityContext={"runAsUser": 1234})
+        shared = image.pod("shared", securityContext={"fsGroup": 77})
         self.create(own, shared)
         given = "/var/run/secrets/kubernetes.io/serviceaccount"
         for name, wanted in ("own", "600 1234 0"), ("shared", "640 0 77"):
@@ -63,10 +64,10 @@ class ApiAccess(support.KubectlTest):
                          "default")
 
     def test_who_wants_none_gets_none(self):
-        self.create(support.pod("alone", automountServiceAccountToken=False))
+        self.create(image.pod("alone", automountServiceAccountToken=False))
         volumes = self.kubectl("get", "pod", "alone", "-o", "jsonpath={.spec.volumes}")[0]
         self.assertEqual(volumes, "")
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -2,14 +2,15 @@
 
 import subprocess
 
-import support
+from support import image
+from support.kubectl import KubectlTest, main
 
 READER = "while read line; do echo got $line; done; echo over; exit 3"
 
 
-class Attach(support.KubectlTest):
+class Attach(KubectlTest):
     def run_pod(self, name, *options):
-        return ("run", name, "--image", support.IMAGE, "--restart=Never", "--rm", *options, "--")
+        return ("run", name, "--image", image.IMAGE, "--restart=Never", "--rm", *options, "--")
 
     def is_gone(self, name):
         self.assertIn(f'pods "{name}" not found', self.kubectl("get", "pod", name, code=1)[1])
@@ -32,7 +33,7 @@ class Attach(support.KubectlTest):
         self.is_gone("reader")
 
     def test_who_attaches_may_come_and_go(self):
-        pod = support.pod("stays", READER)
+        pod = image.pod("stays", READER)
         pod["spec"]["containers"][0]["stdin"] = True
         self.create(pod)
         for word in ("one", "two"):
@@ -53,4 +54,4 @@ class Attach(support.KubectlTest):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -4,10 +4,10 @@ import base64
 import json
 import subprocess
 
-import support
+from support.kubectl import KubectlTest, eventually, main
 
 
-class Certificates(support.KubectlTest):
+class Certificates(KubectlTest):
     def request(self, name, subject, signer="kubernetes.io/kube-apiserver-client",
                 usages=("client auth",)):
         key, request = f"{self.directory}/{name}.key", f"{self.directory}/{name}.csr"
@@ -30,7 +30,7 @@ class Certificates(support.KubectlTest):
         key = self.request("ada", "/O=developers/CN=ada")
         self.assertIn("Pending", self.kubectl("get", "csr", "ada")[0])
         self.kubectl("certificate", "approve", "ada")
-        support.until(lambda: "certificate" in self.status("ada"))
+        eventually(lambda: "certificate" in self.status("ada"))
         self.assertIn("Approved,Issued", self.kubectl("get", "csr", "ada")[0])
         certificate = f"{self.directory}/ada.crt"
         with open(certificate, "wb") as file:
@@ -50,23 +50,23 @@ class Certificates(support.KubectlTest):
     def test_what_is_not_for_clients_is_not_signed(self):
         self.request("server", "/O=developers/CN=eve", usages=("client auth", "server auth"))
         self.kubectl("certificate", "approve", "server")
-        support.until(lambda: len(self.status("server")["conditions"]) == 2)
+        eventually(lambda: len(self.status("server")["conditions"]) == 2)
         failed = self.status("server")["conditions"][1]
         self.assertEqual((failed["type"], failed["reason"]), ("Failed", "SignerValidationFailure"))
         self.assertIn("server auth", failed["message"])
         self.request("node", "/O=developers/CN=eve",
                      signer="kubernetes.io/kube-apiserver-client-kubelet")
         self.kubectl("certificate", "approve", "node")
-        support.until(lambda: len(self.status("node")["conditions"]) == 2)
+        eventually(lambda: len(self.status("node")["conditions"]) == 2)
         self.assertNotIn("certificate", self.status("node"))
 
     def test_nobody_approves_what_a_node_may_have(self):
         self.request("joins", "/O=system:nodes/CN=system:node:joins",
                      signer="kubernetes.io/kube-apiserver-client-kubelet",
                      usages=("client auth", "digital signature"))
-        support.until(lambda: "certificate" in self.status("joins"))
+        eventually(lambda: "certificate" in self.status("joins"))
         self.assertEqual(self.status("joins")["conditions"][0]["reason"], "AutoApproved")
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -5,15 +5,16 @@ import os
 import pathlib
 import subprocess
 
-import support
+from support import image
+from support.kubectl import KubectlTest, eventually, main
 
 
-class Exec(support.KubectlTest):
+class Exec(KubectlTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.create(support.pod("one"), support.pod("two", containers="ab"))
-        cls.create(support.pod("over", "true"), until="jsonpath={.status.phase}=Succeeded")
+        cls.create(image.pod("one"), image.pod("two", containers="ab"))
+        cls.create(image.pod("over", "true"), until="jsonpath={.status.phase}=Succeeded")
 
     def sh(self, text, *options, pod="one", **more):
         return self.kubectl("exec", *options, pod, "--", "sh", "-c", text, **more)
@@ -65,7 +66,7 @@ class Exec(support.KubectlTest):
             client.read(until="there")
             os.kill(client.pid, 9)
             client.end()
-            support.until(lambda: "777" not in self.sh("ps")[0])
+            eventually(lambda: "777" not in self.sh("ps")[0])
 
     def test_copies(self):
         here = pathlib.Path(self.directory)
@@ -86,4 +87,4 @@ class ExecWithoutWebSocket(Exec):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -2,14 +2,15 @@
 
 import subprocess
 
-import support
+from support import image
+from support.kubectl import KubectlTest, main
 
 
-class Logs(support.KubectlTest):
+class Logs(KubectlTest):
     def test_a_large_log_is_read_to_its_end(self):
         lines, width = 700_000, 100
         say = f"yes {'x' * (width - 1)} | head -n {lines}"
-        self.create(support.pod("chatty", say), until="jsonpath={.status.phase}=Succeeded")
+        self.create(image.pod("chatty", say), until="jsonpath={.status.phase}=Succeeded")
         with subprocess.Popen(["kubectl", "logs", "chatty"], env=self.environment,
                               stdout=subprocess.PIPE) as client:
             read = 0
@@ -20,4 +21,4 @@ class Logs(support.KubectlTest):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -7,14 +7,15 @@ import socket
 import subprocess
 import threading
 
-import support
+from support import image
+from support.kubectl import SOON, KubectlTest, main
 
 ECHO = 7000
 
 
 def exchange(port, data):
     """All that comes back for `data`."""
-    with socket.create_connection(("127.0.0.1", port), support.SOON) as client:
+    with socket.create_connection(("127.0.0.1", port), SOON) as client:
         def send():
             client.sendall(data)
             client.shutdown(socket.SHUT_WR)
@@ -25,14 +26,14 @@ def exchange(port, data):
         return back
 
 
-class PortForward(support.KubectlTest):
+class PortForward(KubectlTest):
     WEBSOCKETS = "true"
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.environment["KUBECTL_PORT_FORWARD_WEBSOCKETS"] = cls.WEBSOCKETS
-        echo = support.pod("echo", f"exec busybox nc -ll -p {ECHO} -e cat")
+        echo = image.pod("echo", f"exec busybox nc -ll -p {ECHO} -e cat")
         echo["spec"]["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": ECHO},
                                                            "periodSeconds": 1}
         cls.create(echo)
@@ -57,7 +58,7 @@ class PortForward(support.KubectlTest):
     def test_nobody_listens(self):
         client, local = self.forward(ECHO + 1)
         self.assertEqual(exchange(local, b""), b"")
-        said = client.communicate(timeout=support.SOON)[1]
+        said = client.communicate(timeout=SOON)[1]
         self.assertRegex(said, f"error forwarding port {ECHO + 1} to pod echo, uid .*refused")
         self.assertEqual(client.returncode, 1)
 
@@ -67,4 +68,4 @@ class PortForwardWithoutWebSocket(PortForward):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

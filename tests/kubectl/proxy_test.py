@@ -8,7 +8,8 @@ import subprocess
 import urllib.error
 import urllib.request
 
-import support
+from support import image
+from support.kubectl import SOON, KubectlTest, main
 
 WEB = r"""mkdir -p /tmp/www/there /tmp/www/cgi-bin; cd /tmp/www
 echo '<a href="/there/">' >links.html
@@ -23,20 +24,20 @@ SERVICE = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "
     "selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}}
 
 
-class Proxy(support.KubectlTest):
+class Proxy(KubectlTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        web = support.pod("web", WEB)
+        web = image.pod("web", WEB)
         web["metadata"]["labels"] = {"app": "web"}
         web["spec"]["containers"][0].update(
             ports=[{"containerPort": 8080}],
             readinessProbe={"tcpSocket": {"port": 8080}, "periodSeconds": 1})
-        echo = support.pod("echo", 'exec busybox nc -ll -p 7000 -e sh -c "$ECHO"')
+        echo = image.pod("echo", 'exec busybox nc -ll -p 7000 -e sh -c "$ECHO"')
         echo["spec"]["containers"][0].update(
             env=[{"name": "ECHO", "value": ECHO}],
             readinessProbe={"tcpSocket": {"port": 7000}, "periodSeconds": 1})
-        local = support.pod("local", "exec busybox httpd -f -p 127.0.0.1:8080 -h /tmp")
+        local = image.pod("local", "exec busybox httpd -f -p 127.0.0.1:8080 -h /tmp")
         cls.create(web, echo, local)
         cls.kubectl("create", "-f", "-", given=json.dumps(SERVICE).encode())
         proxy = subprocess.Popen(["kubectl", "proxy", "--port=0"], env=cls.environment,
@@ -77,7 +78,7 @@ class Proxy(support.KubectlTest):
         self.assertIn("connection refused", said)
 
     def test_another_protocol(self):
-        with socket.create_connection(("127.0.0.1", self.port), support.SOON) as client:
+        with socket.create_connection(("127.0.0.1", self.port), SOON) as client:
             client.sendall((f"GET {PODS}/echo:7000/proxy/ HTTP/1.1\r\nHost: localhost\r\n"
                             "Connection: Upgrade\r\nUpgrade: echo\r\n\r\n").encode())
             answer = http.client.HTTPResponse(client)
@@ -90,4 +91,4 @@ class Proxy(support.KubectlTest):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -3,19 +3,20 @@
 import json
 import os
 
-import support
+from support import image
+from support.kubectl import KubectlTest, eventually, main
 
 LIMIT = "cat /sys/fs/cgroup/memory/memory.limit_in_bytes 2>&- || cat /sys/fs/cgroup/memory.max"
 
 
 def sized(name, **container):
-    pod = support.pod(name)
+    pod = image.pod(name)
     pod["spec"]["containers"][0].update(container, resources={
         "requests": {"memory": "16Mi"}, "limits": {"memory": "64Mi"}})
     return pod
 
 
-class Resize(support.KubectlTest):
+class Resize(KubectlTest):
     def limit(self, name):
         return int(self.kubectl("exec", name, "--", "sh", "-c", LIMIT)[0])
 
@@ -30,7 +31,7 @@ class Resize(support.KubectlTest):
         return pod["status"]["containerStatuses"][0]
 
     def has(self, name, memory):
-        support.until(lambda: self.main(name)["resources"]["limits"]["memory"] == memory)
+        eventually(lambda: self.main(name)["resources"]["limits"]["memory"] == memory)
 
     def test_limits_change_while_it_runs(self):
         self.create(sized("grows"))
@@ -58,9 +59,9 @@ class Resize(support.KubectlTest):
         pod["spec"]["restartPolicy"] = "Always"
         self.create(pod)
         self.patch("restarts", "80Mi")
-        support.until(lambda: self.main("restarts")["restartCount"] == 1)
+        eventually(lambda: self.main("restarts")["restartCount"] == 1)
         self.has("restarts", "80Mi")
-        support.until(lambda: "running" in self.main("restarts")["state"])
+        eventually(lambda: "running" in self.main("restarts")["state"])
         self.assertEqual(self.limit("restarts"), 80 << 20)
 
     def test_what_cannot_be_is_refused(self):
@@ -70,4 +71,4 @@ class Resize(support.KubectlTest):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -6,10 +6,10 @@ import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import tempfile
 
-import support
+from support import image, start
+from support.kubectl import SOON, KubectlTest, eventually, main
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 MS_BIND, MNT_DETACH = 4096, 2
@@ -35,20 +35,18 @@ def pod(name, source, mount=None, **spec):
     """A pod with a claim, or another volume source, at /data."""
     if isinstance(source, str):
         source = {"persistentVolumeClaim": {"claimName": source}}
-    out = support.pod(name, volumes=[{"name": "data", **source}], **spec)
+    out = image.pod(name, volumes=[{"name": "data", **source}], **spec)
     out["spec"]["containers"][0]["volumeMounts"] = [
         {"name": "data", "mountPath": "/data", **(mount or {})}]
     return out
 
 
-class Volumes(support.KubectlTest):
+class Volumes(KubectlTest):
     @classmethod
     def setUpClass(cls):
         cls.directory = pathlib.Path(tempfile.mkdtemp(prefix="skiff-volumes-"))
         cls.addClassCleanup(shutil.rmtree, cls.directory, ignore_errors=True)
-        support.write_image(cls.directory / "busybox.tar")
-        subprocess.run([support.SKIFF, "image", "load", "--data-dir", cls.directory / "data",
-                        cls.directory / "busybox.tar"], check=True, stdout=subprocess.DEVNULL)
+        image.load_image(cls.directory / "data", cls.directory / "busybox.tar")
         cls.environment = dict(os.environ, KUBECONFIG=f"{cls.directory}/kubeconfig",
                                HOME=str(cls.directory))
         cls.node_dir = cls.directory / "data/nodes/node-0"
@@ -57,16 +55,12 @@ class Volumes(support.KubectlTest):
 
     @classmethod
     def start(cls):
-        cls.server = subprocess.Popen(
-            [support.SKIFF, "dev", "--listen", "127.0.0.1:0", "--data-dir", cls.directory / "data",
-             "--kubeconfig", cls.environment["KUBECONFIG"]], stdout=subprocess.PIPE)
-        assert b"ready at" in cls.server.stdout.readline()
+        cls.server = start("dev", "--listen", "127.0.0.1:0", "--data-dir", cls.directory / "data",
+                           "--kubeconfig", cls.environment["KUBECONFIG"])
 
     @classmethod
     def stop(cls, how):
-        cls.server.send_signal(how)
-        cls.server.wait(support.SOON)
-        cls.server.stdout.close()
+        cls.server.stop(how, SOON)
 
     def apply(self, *objects):
         self.kubectl("create", "-f", "-", given=json.dumps(
@@ -79,7 +73,7 @@ class Volumes(support.KubectlTest):
         return "".join(self.kubectl("exec", name, "--", "sh", "-c", script, code=code))
 
     def described(self, kind, name, text):
-        support.until(lambda: text in self.kubectl("describe", kind, name)[0])
+        eventually(lambda: text in self.kubectl("describe", kind, name)[0])
 
     def directory_of(self, name):
         return self.node_dir / "local-path" / self.get("pvc", name)["spec"]["volumeName"]
@@ -112,7 +106,7 @@ class Volumes(support.KubectlTest):
         path = self.directory_of("notes")
         self.assertTrue((path / "log").exists())
         self.kubectl("delete", "pod/reader", "pod/stopped", "pod/killed", "pvc/notes")
-        support.until(lambda: path.name not in self.kubectl("get", "pv")[0])
+        eventually(lambda: path.name not in self.kubectl("get", "pv")[0])
         self.assertFalse(path.exists())
 
     def test_retain_keeps_the_directory(self):
@@ -175,7 +169,7 @@ class Volumes(support.KubectlTest):
         self.assertEqual(self.run_in("right", "cat /data/file"), "both\n")
         self.assertEqual(len(list(shared.glob("pvc-*/file"))), 1)
         self.kubectl("delete", "pod/left", "pod/right", "pvc/shared")
-        support.until(lambda: not list(shared.iterdir()))
+        eventually(lambda: not list(shared.iterdir()))
 
     def test_deletion_never_crosses_a_mount_point(self):
         precious = self.host_directory("precious")
@@ -188,7 +182,7 @@ class Volumes(support.KubectlTest):
             target.mkdir(parents=True)
             self.mount(precious, target, flags=MS_BIND)
         self.kubectl("delete", "pod/scratch", "pod/mounted", "pvc/mounted")
-        support.until(lambda: not scratch.exists())
+        eventually(lambda: not scratch.exists())
         self.described("pv", claimed.name, "inner is a mount point")
         self.assertEqual((precious / "file").read_text(), "precious")
 
@@ -216,10 +210,10 @@ class Volumes(support.KubectlTest):
         names = [f"stuck-{i}" for i in range(10)]
         self.apply(storage_class("dead", parameters={"sharedDirectory": str(dead)}),
                    claim("dead", storageClassName="dead"), *(pod(name, "dead") for name in names))
-        self.create(support.pod("healthy"))
+        self.create(image.pod("healthy"))
         self.described("pod", names[-1], f"the file system of {dead}: no response within")
         self.kubectl("delete", "pod", *names)
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -8,7 +8,8 @@ import ssl
 import subprocess
 import threading
 
-import support
+from support import image
+from support.kubectl import SOON, KubectlTest, eventually, main
 
 
 class Review(http.server.BaseHTTPRequestHandler):
@@ -23,7 +24,7 @@ class Review(http.server.BaseHTTPRequestHandler):
         name = request.get("name")  # Of a controller's pods the server makes it up.
         response = {"uid": request["uid"], "allowed": name != "bad"}
         if name == "slow":
-            self.ended.wait(support.SOON)
+            self.ended.wait(SOON)
         if not response["allowed"]:
             response["status"] = {"code": 403, "message": "no bad pods", "reason": "Forbidden"}
         elif self.path.startswith("/label"):
@@ -54,7 +55,7 @@ def configuration(kind, url, authority, **more):
                            "resources": ["pods"]}], **more}]}
 
 
-class Webhooks(support.KubectlTest):
+class Webhooks(KubectlTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -81,7 +82,7 @@ class Webhooks(support.KubectlTest):
         self.addCleanup(self.kubectl, "delete", kind, "pods", "--ignore-not-found")
 
     def try_pod(self, name, code=0, *words):
-        given = json.dumps(support.pod(name)).encode()
+        given = json.dumps(image.pod(name)).encode()
         return self.kubectl("create", "-f", "-", *words, given=given, code=code)[1]
 
     def test_pods_are_changed_and_denied(self):
@@ -98,10 +99,10 @@ class Webhooks(support.KubectlTest):
     def test_pods_of_a_controller_pass_too(self):
         self.configure("MutatingWebhookConfiguration", "/label")
         job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "work"},
-               "spec": {"template": {"spec": support.pod("", "true")["spec"]}}}
+               "spec": {"template": {"spec": image.pod("", "true")["spec"]}}}
         self.kubectl("create", "-f", "-", given=json.dumps(job).encode())
         seen = ("get", "pods", "-l", "job-name=work,seen=yes", "-o", "name")
-        support.until(lambda: self.kubectl(*seen)[0])
+        eventually(lambda: self.kubectl(*seen)[0])
 
     def test_failures_are_open_or_closed(self):
         kind = "ValidatingWebhookConfiguration"
@@ -116,4 +117,4 @@ class Webhooks(support.KubectlTest):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

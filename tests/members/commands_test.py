@@ -1,8 +1,9 @@
 """What docs/members.md tells an operator to type: members added, led and removed, snapshots, and a
 new control plane from the one survivor of three. Processes on this machine; needs no root."""
 
+from namespaced import run
 from server import DIRECTORY, MAPS, Server, join
-from support import SKIFF, run, until
+from support import SKIFF, eventually
 
 
 def begin():
@@ -66,7 +67,8 @@ def recover(survivor, lost):
     second = Server("second")
     join(first, second)
     second.keep("afterwards")
-    assert until(lambda: first.kept()[0] == before | {"afterwards"}, 10, "both to agree")
+    assert eventually(lambda: first.kept()[0] == before | {"afterwards"},
+                      patience=10, what="both to agree")
     first.end()
     second.kill()
 

@@ -9,7 +9,8 @@ import resource
 import socket
 import time
 
-from support import SKIFF, Cluster, Member, Refused, run, until
+from namespaced import Cluster, Member, Refused, run
+from support import SKIFF, eventually
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 PIECE = "x" * (1 << 19)
@@ -83,7 +84,7 @@ def check_calm(member):
 
 
 def alone(member, writer):
-    until(lambda: written(member, writer), 10, "a write")
+    eventually(lambda: written(member, writer), patience=10, what="a write")
     time.sleep(1)  # All of it has started.
     connections = use_up(member)
     refused = None
@@ -100,7 +101,7 @@ def alone(member, writer):
     for connection in connections:
         connection.close()
     limit(member, 1024)
-    until(lambda: written(member, writer), 10, "writes that are taken again")
+    eventually(lambda: written(member, writer), patience=10, what="writes that are taken again")
     writer.check(member)
 
 
@@ -122,16 +123,17 @@ def too_few_to_start(member):
 def among_others(cluster, writer):
     leader = cluster.leader()
     other = next(member for member in cluster.members if member is not leader)
-    until(lambda: written(leader, writer), 10, "a write")
+    eventually(lambda: written(leader, writer), patience=10, what="a write")
     connections = use_up(leader)
     for _ in range(70):
-        until(lambda: written(other, writer), 10, "a write through another member")
+        eventually(lambda: written(other, writer),
+                   patience=10, what="a write through another member")
     check_calm(leader)
     assert cluster.leader() is not leader, "it still leads"
     for connection in connections:
         connection.close()
     limit(leader, 1024)
-    until(lambda: written(leader, writer), 10, "writes through it again")
+    eventually(lambda: written(leader, writer), patience=10, what="writes through it again")
     for member in cluster.members:
         writer.check(member)
 

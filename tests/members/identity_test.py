@@ -3,11 +3,10 @@ another's, members that were removed. Never silently wrong: refused, with what t
 
 import os
 import shutil
-import signal
-import subprocess
 
+from namespaced import run
 from server import DIRECTORY, MAPS, Server, free_address, join
-from support import SKIFF, run, until
+from support import SKIFF, eventually, start
 
 
 def lose(server):
@@ -27,11 +26,11 @@ def voter_without_its_disk():
     lose(b)
     b.launch("--join", f"@{b.data}.token")
     c.launch()
-    status, answer = until(lambda: try_ask(c), 30, "c to answer")
+    status, answer = eventually(lambda: try_ask(c), patience=30, what="c to answer")
     assert status == 503, answer
     assert b.process.poll() is None and "ready" not in b.log(), b.log()
     a.start()
-    assert c.process.stdout.readline().startswith("ready")
+    c.process.await_ready()
     assert "acknowledged" in a.kept()[0]
     assert b.process.wait(timeout=30) == 1
     said = b.log().splitlines()[-1]
@@ -56,7 +55,7 @@ def try_ask(server):
 def removed_member(a, b, c):
     """It is told, while it runs and when it starts again."""
     a.skiff("member", "remove", "b")
-    until(lambda: 'member "b" was removed' in b.log(), 10, "b to know")
+    eventually(lambda: 'member "b" was removed' in b.log(), patience=10, what="b to know")
     status, answer = b.ask("GET", MAPS)
     assert status == 503 and "was removed from the cluster" in answer["message"], answer
     told = run(SKIFF, "member", "list", "--data-dir", b.data, check=False)
@@ -136,15 +135,13 @@ def restored():
         again.data = f"{DIRECTORY}/again-{first}"
         run(SKIFF, "snapshot", "restore", "--data-dir", again.data, f"{DIRECTORY}/one.snap")
         if first == "dev":
-            process = subprocess.Popen(
-                [SKIFF, "dev", "--nodes", "0", "--data-dir", again.data, "--listen", "127.0.0.1:0",
-                 "--kubeconfig", f"{DIRECTORY}/dev.config"], stdout=subprocess.PIPE, text=True)
-            assert process.stdout.readline().startswith("ready")
-            process.send_signal(signal.SIGTERM)
-            assert process.wait(timeout=30) == 0
+            process = start("dev", "--nodes", "0", "--data-dir", again.data, "--listen",
+                            "127.0.0.1:0", "--kubeconfig", f"{DIRECTORY}/dev.config")
+            assert process.stop(patience=30) == 0
         again.start()
         assert again.kept()[0] == {"kept"}
-        assert until(lambda: again.roles() == {"again": "leader"}, 10, "its name"), again.roles()
+        assert eventually(lambda: again.roles() == {"again": "leader"},
+                          patience=10, what="its name"), again.roles()
         more = Server(f"more-{first}")
         join(again, more)
         assert more.kept()[0] == {"kept"}
@@ -170,13 +167,15 @@ def no_majority():
     join(a, b)
     assert a.health("/livez?verbose") == (200, "[+]ping ok\n[+]etcd ok\nlivez check passed\n")
     b.kill()
-    until(lambda: a.health("/readyz") == (500, "[+]ping ok\n[-]etcd failed: reason withheld\n"
-                                               "readyz check failed\n"), 30, "x to miss y")
+    eventually(lambda: a.health("/readyz") == (500, "[+]ping ok\n[-]etcd failed: reason withheld\n"
+                                                    "readyz check failed\n"),
+               patience=30, what="x to miss y")
     assert a.health("/livez/etcd")[0] == 500
     assert a.health("/livez?exclude=etcd") == a.health("/livez/ping") == (200, "ok")
     a.kill()
     a.launch()
-    until(lambda: "waiting until it can serve" in a.log(), 30, "x to say that it waits")
+    eventually(lambda: "waiting until it can serve" in a.log(),
+               patience=30, what="x to say that it waits")
     a.end()
     assert a.process.stdout.read() == ""
     # Another cluster where b is looked for.
@@ -185,7 +184,8 @@ def no_majority():
     stranger.peer = b.peer
     stranger.start()
     a.launch()
-    until(lambda: "it is a member of another cluster" in a.log(), 30, "x to say whom it met")
+    eventually(lambda: "it is a member of another cluster" in a.log(),
+               patience=30, what="x to say whom it met")
     a.end()
     stranger.end()
 

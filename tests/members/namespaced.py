@@ -14,23 +14,12 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 
-SKIFF = os.environ.get("SKIFF_BINARY", "build/skiff")
+from support import SKIFF, Daemon, eventually, require
 
 
 def run(*command, check=True, **options):
     return subprocess.run(command, check=check, capture_output=True, text=True, **options)
-
-
-def skip_unless_possible():
-    if os.geteuid() != 0:
-        print("SKIPPED: members in network namespaces need root", file=sys.stderr)
-        sys.exit(77)
-    for tool in ("ip", "nft"):
-        if shutil.which(tool) is None:
-            print(f"SKIPPED: {tool} is not installed", file=sys.stderr)
-            sys.exit(77)
 
 
 class Refused(Exception):
@@ -91,18 +80,17 @@ class Member:
         self.await_ready()
 
     def launch(self, token=None):
-        command = ["ip", "netns", "exec", self.space, SKIFF, "server", "--name", self.name,
-                   "--data-dir", f"{self.directory}/data", "--peer-listen", f"{self.ip}:2380",
-                   "--listen", f"{self.ip}:6443", "--kubeconfig", f"{self.directory}/kubeconfig"]
-        if token is not None:
-            command += ["--join", token]
-        log = open(f"{self.cluster.directory}/{self.name}.log", "ab")
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log)
+        self.process = Daemon(
+            "server", "--name", self.name, "--data-dir", f"{self.directory}/data",
+            "--peer-listen", f"{self.ip}:2380", "--listen", f"{self.ip}:6443",
+            "--kubeconfig", f"{self.directory}/kubeconfig",
+            *([] if token is None else ["--join", token]),
+            prefix=["ip", "netns", "exec", self.space],
+            log=f"{self.cluster.directory}/{self.name}.log")
 
     def await_ready(self):
         """It serves, once a majority does."""
-        line = self.process.stdout.readline().decode()
-        assert line.startswith("ready"), f"{self.name} said {line!r}: {self.log()}"
+        self.process.await_ready()
 
     def log(self):
         with open(f"{self.cluster.directory}/{self.name}.log", errors="replace") as log:
@@ -179,7 +167,7 @@ class Member:
 
 class Cluster:
     def __init__(self, count, subnet):
-        skip_unless_possible()
+        require("ip", "nft", root=True)
         self.tag = f"skm{os.getpid() % 10000}"
         self.subnet = subnet
         self.directory = tempfile.mkdtemp(prefix="skiff-members-")
@@ -225,15 +213,4 @@ class Cluster:
                 if roles.get(member.name) == "leader":
                     return member
             return None
-        return until(find, 20, "a leader")
-
-
-def until(holds, seconds, what):
-    """Waits for a true value, and returns it."""
-    end = time.monotonic() + seconds
-    while True:
-        value = holds()
-        if value:
-            return value
-        assert time.monotonic() < end, f"waited {seconds} s for {what}"
-        time.sleep(0.1)
+        return eventually(find, patience=20, what="a leader")

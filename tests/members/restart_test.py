@@ -1,13 +1,12 @@
 """A member with a node restarts: its pods keep running and keep their emptyDirs."""
 
 import glob
-import os
 import re
-import sys
 from pathlib import Path
 
+from namespaced import run
 from server import DIRECTORY, Server, join
-from support import run, until
+from support import eventually, isolate, require
 
 PODS = "/api/v1/namespaces/default/pods"
 NODE = ("--nodes", "1", "--runtime", "process")
@@ -34,10 +33,11 @@ def run_pod(server, name):
                      "/bin/sh", "-c", "sleep 300; exit", f"{DIRECTORY}/{name}"],
                      "volumeMounts": [{"name": "scratch", "mountPath": "/mnt"}]}]}})
     assert status == 201, answer
-    statuses = until(lambda: pod(server, name)["status"]["phase"] == "Running"
-                     and pod(server, name)["status"]["containerStatuses"], 60, f"{name} to run")
+    statuses = eventually(lambda: pod(server, name)["status"]["phase"] == "Running"
+                          and pod(server, name)["status"]["containerStatuses"],
+                          patience=60, what=f"{name} to run")
     assert "running" in statuses[0]["state"], statuses
-    return until(lambda: pid_of(name), 60, f"the process of {name}")
+    return eventually(lambda: pid_of(name), patience=60, what=f"the process of {name}")
 
 
 class Witness:
@@ -77,13 +77,14 @@ def restarts(a, b, c):
     for server in (a, b, c):
         server.kill()
     c.launch(*NODE)
-    until(lambda: "waiting until it can serve" in c.log() or c.process.poll() is not None, 60,
-          "the member to miss its quorum")
+    eventually(lambda: "waiting until it can serve" in c.log() or c.process.poll() is not None,
+               patience=60,
+               what="the member to miss its quorum")
     assert c.process.poll() is None, f"a member without a quorum exited: {c.log()}"
     for witness in witnesses:
         witness.check_machine()
     a.start()
-    assert c.process.stdout.readline().startswith("ready"), c.log()
+    c.process.await_ready()
     Witness(c, "with-quorum")
     for witness in witnesses:
         witness.check()
@@ -102,16 +103,12 @@ def remove_pods(servers):
         except OSError:
             return False
         return not glob.glob(f"{node.data}/nodes/*/volumes/*")
-    until(removed, 60, "the pods to be removed")
+    eventually(removed, patience=60, what="the pods to be removed")
 
 
 def main():
-    if os.geteuid() != 0:
-        print("SKIPPED: a node with real processes needs root")
-        sys.exit(77)
-    if sys.argv[1:] != ["isolated"]:  # The node's bridge goes with this network namespace.
-        os.execvp("unshare", ["unshare", "--net", sys.executable, "-B", __file__, "isolated"])
-    run("ip", "link", "set", "lo", "up")
+    require(root=True)
+    isolate()  # The node's bridge goes with this network namespace.
     a, b, c = servers = [Server(name) for name in "abc"]
     a.start()
     join(a, b)

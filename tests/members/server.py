@@ -5,11 +5,10 @@ import atexit
 import http.client
 import json
 import shutil
-import socket
-import subprocess
 import tempfile
 
-from support import SKIFF, run
+from namespaced import run
+from support import SKIFF, Daemon, free_port
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 DIRECTORY = tempfile.mkdtemp(prefix="skiff-commands-")
@@ -17,8 +16,7 @@ atexit.register(shutil.rmtree, DIRECTORY, ignore_errors=True)
 
 
 def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        return f"127.0.0.1:{free.getsockname()[1]}"
+    return f"127.0.0.1:{free_port()}"
 
 
 class Server:
@@ -34,15 +32,13 @@ class Server:
 
     def start(self, *arguments):
         self.launch(*arguments)
-        line = self.process.stdout.readline()
+        line = self.process.await_ready()
         assert line.startswith("ready at http://"), (self.name, line, self.log())
 
     def launch(self, *arguments):
-        with open(f"{self.data}.log", "ab") as log:
-            self.process = subprocess.Popen(
-                [SKIFF, "server", "--name", self.name, "--data-dir", self.data, "--listen",
-                 f"http://{self.address}", "--peer-listen", self.peer, "--kubeconfig",
-                 f"{self.data}.config", *arguments], stdout=subprocess.PIPE, stderr=log, text=True)
+        self.process = Daemon("server", "--name", self.name, "--data-dir", self.data, "--listen",
+                              f"http://{self.address}", "--peer-listen", self.peer, "--kubeconfig",
+                              f"{self.data}.config", *arguments, log=f"{self.data}.log")
 
     def log(self):
         with open(f"{self.data}.log", encoding="utf-8", errors="replace") as log:

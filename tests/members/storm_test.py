@@ -8,7 +8,8 @@ import sys
 import threading
 import time
 
-from support import Cluster, Refused, until
+from namespaced import Cluster, Refused
+from support import eventually
 
 CLIENTS = 6
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -171,7 +172,7 @@ def main():
 
     final = {}
     for member in cluster.members:
-        items = until(lambda: try_list(member), 30, f"{member.name} to serve")
+        items = eventually(lambda: try_list(member), patience=30, what=f"{member.name} to serve")
         state = {item["metadata"]["name"]: int(item["data"]["count"]) for item in items["items"]
                  if item["metadata"]["name"].startswith("counter-")}
         final = final or state
@@ -182,8 +183,8 @@ def main():
             writer.name, writer.acknowledged, final[writer.name])
     total = sum(final.values())
     for watcher in watchers:
-        until(lambda: len(watcher.seen) >= total or watcher.expired, 20,
-              f"the watcher of {watcher.member.name}: {len(watcher.seen)} of {total}")
+        eventually(lambda: len(watcher.seen) >= total or watcher.expired, patience=20,
+                   what=f"the watcher of {watcher.member.name}: {len(watcher.seen)} of {total}")
         assert not watcher.expired, f"{watcher.member.name}: history is gone"
         assert check_watcher(watcher) == check_watcher(watchers[0])
         watcher.stop = True

@@ -9,26 +9,23 @@ import pathlib
 import shutil
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 import urllib.parse
 import urllib.request
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name)
-                for name in ("kubectl", "services")]
-import hosts
-import support
 import yaml
-from hosts import eventually
+from support import hosts, image, start
+from support.hosts import eventually
+from support.kubectl import SOON, KubectlTest
 
 RESOURCES = "/apis/metrics.k8s.io/v1beta1"
 EXTERNAL = "/apis/external.metrics.k8s.io/v1beta1"
 CUSTOM = "/apis/custom.metrics.k8s.io/v1beta2"
 
 
-class SimulatedCluster(support.KubectlTest):
+class SimulatedCluster(KubectlTest):
     flags = ()
 
     @classmethod
@@ -37,12 +34,10 @@ class SimulatedCluster(support.KubectlTest):
         cls.addClassCleanup(shutil.rmtree, cls.directory, ignore_errors=True)
         config = f"{cls.directory}/kubeconfig"
         cls.environment = dict(os.environ, KUBECONFIG=config, HOME=cls.directory)
-        cls.server = subprocess.Popen(
-            [support.SKIFF, "dev", "--runtime", "fake", "--nodes", "2", "--listen", "127.0.0.1:0",
-             "--data-dir", f"{cls.directory}/data", "--kubeconfig", config, *cls.flags],
-            stdout=subprocess.PIPE)
-        cls.addClassCleanup(cls._stop, cls.server)
-        assert b"ready at" in cls.server.stdout.readline()
+        cls.server = start("dev", "--runtime", "fake", "--nodes", "2", "--listen", "127.0.0.1:0",
+                           "--data-dir", f"{cls.directory}/data", "--kubeconfig", config,
+                           *cls.flags)
+        cls.addClassCleanup(cls.server.stop, patience=SOON)
 
     def raw(self, path):
         return json.loads(self.kubectl("get", "--raw", path)[0])
@@ -54,7 +49,7 @@ class SimulatedCluster(support.KubectlTest):
 
 
 def simulated(name, node, cpu, memory):
-    made = support.pod(name, nodeName=node)
+    made = image.pod(name, nodeName=node)
     made["metadata"].update(labels={"app": name}, annotations={
         "fake.skiff.dev/cpu-usage": cpu, "fake.skiff.dev/memory-usage": memory})
     return made
@@ -177,7 +172,7 @@ class MetricsApiTest(SimulatedCluster):
 
     @unittest.skipUnless(shutil.which("prometheus"), "needs the Debian package prometheus")
     def test_prometheus_scrapes_the_server_and_a_node(self):
-        self.create(support.pod("scheduled"))
+        self.create(image.pod("scheduled"))
         config = pathlib.Path(self.directory, "prometheus.yaml")
         config.write_text(json.dumps(self.prometheus_config()))
         prometheus = self.enterContext(subprocess.Popen(

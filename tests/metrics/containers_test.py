@@ -1,13 +1,10 @@
 """The usage of real containers, and scrapes of their Prometheus endpoints."""
 
 import json
-import pathlib
-import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name)
-                for name in ("kubectl", "services")]
-import support
-from hosts import eventually
+from support import image
+from support.hosts import eventually
+from support.kubectl import KubectlTest, main
 
 PODS = "/apis/metrics.k8s.io/v1beta1/namespaces/default/pods"
 CUSTOM = "/apis/custom.metrics.k8s.io/v1beta2/namespaces/default"
@@ -25,15 +22,15 @@ jobs_total '$n > new; /bin/busybox mv new stats; sleep 0.2
 done"""
 
 
-class ContainerMetricsTest(support.KubectlTest):
+class ContainerMetricsTest(KubectlTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        busy = support.pod("busy", containers=("copy", "idle"))
+        busy = image.pod("busy", containers=("copy", "idle"))
         busy["spec"]["containers"][0].update(command=["sh", "-c", BUSY],
                                              resources={"limits": {"cpu": "100m"}})
-        exporter, silent = support.pod("exporter", EXPORTER), support.pod("silent")
-        process = support.pod("process", runtimeClassName="process")
+        exporter, silent = image.pod("exporter", EXPORTER), image.pod("silent")
+        process = image.pod("process", runtimeClassName="process")
         for one in (exporter, silent):
             one["metadata"]["annotations"] = {"prometheus.io/scrape": "true",
                                               "prometheus.io/port": "9100",
@@ -103,4 +100,4 @@ class ContainerMetricsTest(support.KubectlTest):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

@@ -1,15 +1,12 @@
 """Node pressure with real containers. A threshold of 100 % is always met."""
 
 import json
-import pathlib
 import signal
-import sys
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "services"))
-import hosts
-from hosts import Namespace, eventually
-from real_cluster import PODS, Cluster, kubectl_support
+from support import hosts, image
+from support.hosts import Namespace, eventually
+from support.real_cluster import PODS, Cluster
 
 SLEEP = "trap exit TERM; echo started; sleep 1000 & wait"
 
@@ -23,7 +20,7 @@ class RealPressureTest(unittest.TestCase):
                    "idle": "head -c 500000 /dev/zero > /tmp/data"}
         scripts["pids"] = "for i in 1 2 3 4 5 6; do sleep 1000 & done"
         for name, script in scripts.items():
-            cluster.call("POST", PODS, kubectl_support.pod(name, f"{script}; {SLEEP}"))
+            cluster.call("POST", PODS, image.pod(name, f"{script}; {SLEEP}"))
         for name in scripts:
             eventually(lambda name=name: cluster.call("GET", f"{PODS}/{name}")["status"]["phase"],
                        "Running")

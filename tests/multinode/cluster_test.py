@@ -7,12 +7,11 @@ import signal
 import subprocess
 import unittest
 
-import lan
-from hosts import TCP, UDP, Answer, server_of
-from machines import PODS, eventually
-from real_cluster import SERVICES, kubectl_support
-
-images = lan.load("images/support.py")
+from images import image_case as images
+from support import eventually, image, lan
+from support.hosts import TCP, UDP, Answer, server_of
+from support.machines import PODS
+from support.real_cluster import SERVICES, pid_with, pids_with
 
 
 class FiveMachines(unittest.TestCase):
@@ -27,7 +26,7 @@ class FiveMachines(unittest.TestCase):
         for other in cls.servers[1:]:
             first.add_member(other)
         # Only s3 has the image, and no node runs there.
-        kubectl_support.write_image(cls.lan.directory / "image.tar")
+        image.write_image(cls.lan.directory / "image.tar")
         cls.servers[2].skiff("image", "load", cls.lan.directory / "image.tar")
         cls.workers = [cls.lan.worker(name).join(first) for name in ("w1", "w2")]
         for worker in cls.workers:
@@ -131,7 +130,7 @@ class FiveMachines(unittest.TestCase):
                   "md5sum /t/large")
         seen = []
         for node in "s1-node-0", "w1":
-            made = kubectl_support.pod(f"layers-{node}", script, nodeName=node)
+            made = image.pod(f"layers-{node}", script, nodeName=node)
             made["spec"]["containers"][0].update(image="layers:v1", imagePullPolicy="Never")
             name = self.api.call("POST", PODS, made)["metadata"]["name"]
             eventually(lambda name=name: self.api.phase(name), "Succeeded")
@@ -172,7 +171,7 @@ class FiveMachines(unittest.TestCase):
         w1.start()
         self.check_services(self.pods[:2])
         os.kill(crashing.pid, signal.SIGKILL)
-        again = eventually(lambda: set(lan.pids_with(crashing.marker)) - {crashing.pid}).pop()
+        again = eventually(lambda: set(pids_with(crashing.marker)) - {crashing.pid}).pop()
         self.assertIn("FROM_MAP=kept", pathlib.Path(f"/proc/{again}/environ").read_text())
         self.assertEqual(pathlib.Path(f"/proc/{again}/root/secret/..data/key").read_text(), 
                          "kept-secret")
@@ -192,14 +191,14 @@ class FiveMachines(unittest.TestCase):
         self.check_matrix()
         stream.assert_flows()
         for pod in self.pods:
-            self.assertEqual(lan.pids_with(pod.marker), [pod.pid])
+            self.assertEqual(pids_with(pod.marker), [pod.pid])
             status = self.api.get(f"{PODS}/{pod.name}")["status"]
             self.assertEqual((status["podIP"], status["containerStatuses"][0]["restartCount"]),
                              (pod.ip, 0))
 
     def test_4_the_pods_of_a_dead_node_run_elsewhere(self):
         marker = f"moved-{os.getpid()}-{self.pods[0].marker[:8]}"
-        spec = kubectl_support.pod("", "exec sleep 1000", restartPolicy="Always", tolerations=[
+        spec = image.pod("", "exec sleep 1000", restartPolicy="Always", tolerations=[
             {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute",
              "tolerationSeconds": 1}])["spec"]
         spec["containers"][0]["env"] = [{"name": "MARKER", "value": marker}]
@@ -219,13 +218,13 @@ class FiveMachines(unittest.TestCase):
                           for pod in listed if pod["status"]["phase"] == "Running")
 
         eventually(running, [(True, False)])
-        old = eventually(lambda: lan.pid_with(marker))
+        old = eventually(lambda: pid_with(marker))
         with self.lan.unplugged(self.workers[1]):
             eventually(running, [(False, False), (True, True)], patience=150)
-            self.assertIn(old, lan.pids_with(marker))
+            self.assertIn(old, pids_with(marker))
         eventually(running, [(False, False)])
-        self.assertNotIn(old, lan.pids_with(marker))
-        self.assertEqual(lan.pids_with(self.pods[1].marker), [self.pods[1].pid])
+        self.assertNotIn(old, pids_with(marker))
+        self.assertEqual(pids_with(self.pods[1].marker), [self.pods[1].pid])
         self.check_services(self.pods)
 
     def test_5_a_refused_join_changes_nothing_on_the_host(self):

@@ -4,20 +4,20 @@ import pathlib
 import unittest
 import uuid
 
-import lan
-from machines import PODS, eventually
-from real_cluster import kubectl_support
+from support import eventually, image, lan
+from support.machines import PODS
+from support.real_cluster import pid_with
 
 
 class OfflineRestart(unittest.TestCase):
     def test_a_projected_token_is_renewed_when_the_server_is_back(self):
         network = lan.Lan(self.addCleanup)
         server = network.server("s1").start()
-        kubectl_support.write_image(network.directory / "image.tar")
+        image.write_image(network.directory / "image.tar")
         server.skiff("image", "load", network.directory / "image.tar")
         worker = network.worker("w1").join(server)
         marker = uuid.uuid4().hex
-        pod = kubectl_support.pod(
+        pod = image.pod(
             "holder", "exec sleep 1000", nodeName="w1", automountServiceAccountToken=False,
             volumes=[{"name": "vault", "projected": {"sources": [
                 {"serviceAccountToken": {"path": "token", "audience": "vault"}}]}}])
@@ -26,7 +26,7 @@ class OfflineRestart(unittest.TestCase):
             volumeMounts=[{"name": "vault", "mountPath": "/vault"}])
         server.api.call("POST", PODS, pod)
         eventually(lambda: server.api.phase("holder"), "Running")
-        token = pathlib.Path(f"/proc/{eventually(lambda: lan.pid_with(marker))}/root/vault/token")
+        token = pathlib.Path(f"/proc/{eventually(lambda: pid_with(marker))}/root/vault/token")
         first = token.read_text()
 
         server.kill()

@@ -1,15 +1,12 @@
 """NetworkPolicy on two nodes of one host, and on a worker."""
 
 import concurrent.futures
-import pathlib
 import signal
-import sys
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "multinode"))
-import lan
-from hosts import TCP, UDP, Answer, EchoServer, eventually, exchange
-from real_cluster import PODS, Cluster, host_on_a_lan, kubectl_support
+from support import image, lan
+from support.hosts import TCP, UDP, Answer, EchoServer, eventually, exchange
+from support.real_cluster import PODS, Cluster, host_on_a_lan
 
 POLICIES = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies"
 BOTH = ["Ingress", "Egress"]
@@ -155,9 +152,9 @@ class TwoNodes(unittest.TestCase):
                         ingress=[{"from": [{"podSelector": labels(app="new")}]}],
                         egress=[{"ports": [{"protocol": "UDP", "port": 9001}]}])
             # Each of the two commands sends one datagram and does not repeat it.
-            script = "; ".join(f"timeout 0.3 nslookup -type=a x. {self.near.ip}:{port}"
+            script = "; ".join(f"nslookup -retry=1 -timeout=1 -type=a x. {self.near.ip}:{port}"
                                for port in (9000, 9001))
-            made = kubectl_support.pod("new", script, nodeName="node-0")
+            made = image.pod("new", script, nodeName="node-0")
             made["metadata"]["labels"] = {"app": "new"}
             self.cluster.call("POST", PODS, made)
             self.assertTrue(sink.recv(100))
@@ -205,7 +202,7 @@ class OnAWorker(unittest.TestCase):
     def test_the_ingress_proxy_the_api_and_a_start_without_a_server(self):
         network = lan.Lan(self.addCleanup)
         server = network.server("s1", "--nodes", "1").start()
-        kubectl_support.write_image(network.directory / "image.tar")
+        image.write_image(network.directory / "image.tar")
         server.skiff("image", "load", network.directory / "image.tar")
         worker = network.worker("w1").join(server)
         self.addCleanup(EchoServer(server.host, "server", address=server.host.ip).close)

@@ -5,7 +5,8 @@ import threading
 
 import skiff
 from client_cases import ENDLESS, QUICK, deployment
-from support import SOON, config_map, job
+from simulated import SOON, config_map, job
+from support.waiting import eventually_async
 
 
 def descriptors():
@@ -15,15 +16,10 @@ def descriptors():
 class AsyncCases:
     """A mixin for an IsolatedAsyncioTestCase whose `self.cluster` is open."""
 
-    async def until(self, condition):
-        async with asyncio.timeout(SOON):
-            while not condition():
-                await asyncio.sleep(0.01)
-
     async def waiters(self, handle, count):
         """Starts tasks that wait for a Job, and returns once all are blocked on descriptors."""
         tasks = [asyncio.create_task(handle.wait()) for _ in range(count)]
-        await self.until(lambda: len(self.cluster._io._waiting) == count)
+        await eventually_async(lambda: len(self.cluster._io._waiting) == count)
         return tasks
 
     async def test_objects_and_jobs(self):
@@ -66,7 +62,7 @@ class AsyncCases:
             task.cancel()
         await asyncio.wait(tasks, timeout=SOON)
         self.assertTrue(all(task.cancelled() for task in tasks))
-        await self.until(lambda: descriptors() <= before + 12)  # Idle connections stay.
+        await eventually_async(lambda: descriptors() <= before + 12)  # Idle connections stay.
         self.assertIsNone(await handle.poll())
 
     async def test_a_watch_ends_when_another_task_closes_it(self):
@@ -81,7 +77,7 @@ class AsyncCases:
             self.assertIsNone(await watch.next(0.01))
             reader = asyncio.create_task(read())
             await self.cluster.create(config_map("a"))
-            await self.until(lambda: names and self.cluster._io._waiting)
+            await eventually_async(lambda: names and self.cluster._io._waiting)
         await asyncio.wait_for(reader, SOON)
         self.assertEqual(names, ["a"])
 

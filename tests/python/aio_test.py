@@ -8,7 +8,7 @@ import unittest
 import skiff
 import skiff.aio
 from aio_cases import AsyncCases
-from support import SOON, job
+from simulated import SOON, job
 
 WAITS_FOREVER = """
 import asyncio, skiff.aio

@@ -3,7 +3,7 @@ import math
 import unittest
 
 import skiff
-from support import pod
+from simulated import pod
 
 HPA = "horizontalpodautoscalers.v2.autoscaling"
 CPU = "fake.skiff.dev/cpu-usage"

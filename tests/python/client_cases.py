@@ -2,12 +2,13 @@
 import importlib.util
 import json
 import pathlib
+import re
 import tempfile
-import time
 import unittest
 
 import skiff
-from support import SOON, config_map, job
+from simulated import SOON, config_map, job
+from support import eventually
 
 ENDLESS = {"fake.skiff.dev/run-seconds": "100000", "fake.skiff.dev/output": "started"}
 QUICK = {"fake.skiff.dev/run-seconds": "0", "fake.skiff.dev/output": "hello"}
@@ -37,15 +38,12 @@ def deployment(name):
 
 def times_out_with(case, handle, pattern):
     """Waits briefly, again and again, until the TimeoutError matches."""
-    end = time.monotonic() + SOON
-    while True:
-        try:
-            with case.assertRaisesRegex(skiff.TimeoutError, pattern):
-                handle.wait(0.05)
-            return
-        except AssertionError:
-            if time.monotonic() > end:
-                raise
+    def message():
+        with case.assertRaises(skiff.TimeoutError) as caught:
+            handle.wait(0.05)
+        return str(caught.exception)
+
+    eventually(lambda: pattern if re.search(pattern, said := message()) else said, pattern)
 
 
 class ClientCases:

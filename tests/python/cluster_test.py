@@ -6,13 +6,13 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 import warnings
 import weakref
 
 import skiff
-from support import SOON, ClusterTest, config_map, job
+from simulated import SOON, ClusterTest, config_map, job
+from support import eventually
 
 
 class OpenAndClose(unittest.TestCase):
@@ -101,11 +101,7 @@ class OpenAndClose(unittest.TestCase):
             if thread.daemon:
                 thread.join(SOON)
         # The kernel wakes whoever joins a thread a moment before the thread is gone.
-        for _ in range(100):
-            if len(os.listdir("/proc/self/task")) <= before:
-                return
-            time.sleep(SOON / 100)
-        self.fail("a thread is left")
+        eventually(lambda: len(os.listdir("/proc/self/task")) <= before, what="the threads to end")
 
     def test_a_program_that_never_closes_ends_nevertheless(self):
         for ending in ("", "import sys; sys.exit(0)", "raise KeyboardInterrupt"):

@@ -5,7 +5,6 @@ import json
 import os
 import pathlib
 import socket
-import sys
 import tempfile
 import threading
 import unittest
@@ -13,14 +12,13 @@ from unittest import mock
 
 import skiff
 import skiff.aio
+import support
 import yaml
 from aio_cases import AsyncCases
 from client_cases import ENDLESS, ClientCases, deployment
+from simulated import SOON, config_map, pod
 from skiff._http import Body
-from support import SOON, config_map, pod
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-from dev_cluster import DevCluster
+from support.dev_cluster import DevCluster
 
 
 def setUpModule():
@@ -246,4 +244,4 @@ class BodyTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

@@ -6,8 +6,9 @@ import tempfile
 import unittest
 from typing import ClassVar
 
-from real_pods import RealPodTest, main, shell, until
-from support import config_map
+from real_pods import RealPodTest, main, shell
+from simulated import config_map
+from support import eventually
 
 
 def mounts(**paths):
@@ -119,7 +120,8 @@ class MountTest(RealPodTest):
         self.assertNotEqual(said[5], "794c7630", "an empty volume must not be on overlayfs")
         # Each container has its own copy, and a finished pod keeps none.
         self.assertEqual(self.run_pod(shell("ls /seeded; ls /empty", image="volumes:v1")), ["seed"])
-        until(lambda: not any("new" in files for _, _, files in os.walk(self.directory / "data")))
+        eventually(lambda: not any("new" in files
+                                   for _, _, files in os.walk(self.directory / "data")))
 
     def test_a_volume_of_the_pod_replaces_that_of_the_image(self):
         self.assertEqual(

@@ -3,7 +3,8 @@ import os
 import socket
 from typing import ClassVar
 
-from real_pods import RealPodTest, main, shell, until
+from real_pods import RealPodTest, main, shell
+from support import eventually
 
 USER = {"runAsUser": 1000, "runAsGroup": 1000}
 SYSCTLS = "cd /proc/sys/net/ipv4; cat ip_unprivileged_port_start ping_group_range"
@@ -61,7 +62,7 @@ class ProcessTest(RealPodTest):
                       volumeMounts=[{"name": "v", "mountPath": "/v"}]),
                 volumes=[{"name": "v", "hostPath": {"path": str(seen)}}],
                 terminationGracePeriodSeconds=30)
-            until((seen / "up").exists)
+            eventually((seen / "up").exists)
             self.cluster.delete("pod", name)
             self.cluster.wait("pod", name, "delete")
             self.assertEqual((seen / "got").read_text(), f"{signal}\n")

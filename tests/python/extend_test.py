@@ -7,8 +7,8 @@ import threading
 import unittest
 
 import skiff
+from simulated import SOON, config_map
 from skiff import Cluster, errors
-from support import SOON, config_map
 
 
 def copy_of(config):

@@ -11,7 +11,8 @@ import unittest
 import urllib.request
 
 import skiff
-from support import SOON, config_map, job, pod
+import support
+from simulated import SOON, config_map, job, pod
 
 
 def deployment(name, replicas):
@@ -333,4 +334,4 @@ class Pytest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

@@ -3,8 +3,8 @@ import json
 import unittest
 
 import skiff
-from support import SOON, ClusterTest, job
-from support import pod as pod_manifest
+from simulated import SOON, ClusterTest, job
+from simulated import pod as pod_manifest
 
 
 class Jobs(ClusterTest):

@@ -2,7 +2,7 @@
 import unittest
 
 import skiff
-from support import SOON, ClusterTest, config_map, pod
+from simulated import SOON, ClusterTest, config_map, pod
 
 
 def bound_pod(name, node, namespace="default"):

@@ -2,7 +2,7 @@
 import unittest
 
 import skiff
-from support import ClusterTest
+from simulated import ClusterTest
 
 TYPED_LIST = """apiVersion: v1
 kind: ConfigMapList

@@ -1,28 +1,15 @@
 """Control planes of several members in one process, and snapshots in files."""
 import os
-import socket
 import tempfile
-import time
 import unittest
 
 import skiff
-from support import SOON, config_map
+from simulated import SOON, config_map
+from support import eventually, free_port
 
 
 def free_addresses(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    try:
-        return [f"127.0.0.1:{one.getsockname()[1]}" for one in sockets]
-    finally:
-        for one in sockets:
-            one.close()
-
-
-def until(holds, what):
-    end = time.monotonic() + SOON
-    while not holds():
-        assert time.monotonic() < end, f"waited for {what}"
-        time.sleep(0.02)
+    return [f"127.0.0.1:{free_port()}" for _ in range(count)]
 
 
 class Directory(unittest.TestCase):
@@ -114,8 +101,8 @@ class ThreeMembers(Directory):
             self.assertEqual(told["controllers"] != [], name == "a")
             self.assertEqual(told["scheduler"]["pending"], [])
         self.clusters["a"].lead_member("b")
-        until(lambda: self.clusters["b"].inspect()["controllers"], "b to run controllers")
-        until(lambda: not self.clusters["a"].inspect()["controllers"], "a to end its own")
+        eventually(lambda: self.clusters["b"].inspect()["controllers"], what="b to run controllers")
+        eventually(lambda: not self.clusters["a"].inspect()["controllers"], what="a to end its own")
         self.clusters["a"].settle(SOON)
         self.clusters["a"].assert_idle(0.1)
 

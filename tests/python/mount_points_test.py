@@ -1,5 +1,6 @@
 """The usual mount points come from a shared layer, which shows nothing that is not mounted."""
-from real_pods import RealPodTest, main, shell, until
+from real_pods import RealPodTest, main, shell
+from support import eventually
 
 
 class MountPointTest(RealPodTest):
@@ -13,7 +14,7 @@ class MountPointTest(RealPodTest):
         self.assertEqual(list(upper.iterdir()), [])
         self.assertEqual(self.cluster.exec(name, ["stat", "-c", "%a", "/var/run"]).stdout, b"755\n")
         self.cluster.delete("pod", name)
-        until(lambda: not upper.exists())
+        eventually(lambda: not upper.exists())
 
     def test_a_mount_point_that_is_not_needed_is_absent(self):
         self.assertEqual(

@@ -2,7 +2,7 @@
 import unittest
 
 import skiff
-from support import pod
+from simulated import pod
 
 
 def using(name, memory, request=None, priority_class=None):

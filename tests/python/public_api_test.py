@@ -1,12 +1,9 @@
 """The public API keeps the promises of its headers: exported types and leadership."""
-import os
-import pathlib
-import shutil
-import subprocess
-import tempfile
 import unittest
 
 import skiff
+import support
+from type_checker import check_types
 
 
 class TypeCheckerTest(unittest.TestCase):
@@ -14,17 +11,9 @@ class TypeCheckerTest(unittest.TestCase):
         self.assertEqual({name for name in skiff.__all__ if name.endswith("Error")},
                          set(skiff.errors.__all__))
 
-    @unittest.skipUnless(shutil.which("mypy"), "needs mypy")
     def test_mypy_sees_every_exported_name(self):
         program = "import skiff\n" + "".join(f"print(skiff.{name})\n" for name in skiff.__all__)
-        environment = {name: value for name, value in os.environ.items()
-                       if name not in ("PYTHONPATH", "LD_PRELOAD")}
-        environment["MYPYPATH"] = str(pathlib.Path(skiff.__file__).parents[1])
-        with tempfile.TemporaryDirectory() as directory:
-            said = subprocess.run(["mypy", "--strict", "--follow-imports=silent", "-c", program],
-                                  cwd=directory, env=environment, capture_output=True, text=True,
-                                  check=False)
-        self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
+        check_types(program)
 
 
 class LeadMemberTest(unittest.TestCase):
@@ -39,4 +28,4 @@ class LeadMemberTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

@@ -5,7 +5,7 @@ import unittest
 import real_pods
 import skiff
 from client_cases import times_out_with
-from support import SOON
+from simulated import SOON
 
 NO_IMAGE = """{apiVersion: batch/v1, kind: Job, metadata: {name: bare}, spec: {template: {spec: {
   restartPolicy: Never, containers: [{name: main, command: [echo, bare]}]}}}}"""

@@ -6,8 +6,9 @@ import tempfile
 import unittest
 
 import skiff
+import support
 from client_cases import ClientCases, deployment
-from support import SOON, ClusterTest, config_map, job
+from simulated import SOON, ClusterTest, config_map, job
 
 
 class EmbeddedTest(ClientCases, ClusterTest):
@@ -85,4 +86,4 @@ class VirtualClockTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

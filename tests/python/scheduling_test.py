@@ -8,8 +8,8 @@ import threading
 import unittest
 
 import skiff
+from simulated import SOON, job
 from skiff import Cluster, errors
-from support import SOON, job
 
 NAME = "pod-group.scheduling.sigs.k8s.io/name"
 SIZE = "pod-group.scheduling.sigs.k8s.io/min-available"

@@ -7,12 +7,14 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
 
-from real_pods import main, pod, shell, until, write_images
+from real_pods import main, pod, shell, write_images
 from skiff import Cluster
+from support import eventually, start
 
 RELEASED = os.environ.get("SKIFF_RELEASED_BINARY")
 COMMAND = ("trap 'echo QUIT > /v/got; exit' QUIT; echo run >> /v/$0; touch /dev/shm/x;"
@@ -49,22 +51,21 @@ class ShimUpgradeTest(unittest.TestCase):
         config = self.directory / "kubeconfig"
         subprocess.run([RELEASED, "image", "load", "--data-dir", self.data, self.archive],
                        check=True, capture_output=True)
-        with subprocess.Popen([RELEASED, "dev", "--data-dir", self.data, "--listen", "127.0.0.1:0",
-                               "--kubeconfig", config], stdout=subprocess.PIPE) as server:
-            try:
-                self.assertIn(b"ready", server.stdout.readline())
-                subprocess.run([RELEASED, "apply", "-f", "-"], check=True, capture_output=True,
-                               input=json.dumps(self.manifest).encode(),
-                               env=dict(os.environ, KUBECONFIG=str(config)))
-                until(lambda: self.runs("stays") and self.runs("restarts"))
-            finally:
-                server.kill()
+        server = start("dev", "--data-dir", self.data, "--listen", "127.0.0.1:0", "--kubeconfig",
+                       config, binary=RELEASED)
+        try:
+            subprocess.run([RELEASED, "apply", "-f", "-"], check=True, capture_output=True,
+                           input=json.dumps(self.manifest).encode(),
+                           env=dict(os.environ, KUBECONFIG=str(config)))
+            eventually(lambda: self.runs("stays") and self.runs("restarts"))
+        finally:
+            server.stop(signal.SIGKILL)
 
     def start_with_old_records(self):
         cluster = Cluster(self.data)
         cluster.load_image(self.archive)
         cluster.create(self.manifest)
-        until(lambda: self.runs("stays") and self.runs("restarts"))
+        eventually(lambda: self.runs("stays") and self.runs("restarts"))
         cluster.close(stop_pods=False)
         directory = self.find("head.pid").parent
         lines = (directory / "pod").read_text().splitlines(keepends=True)
@@ -80,7 +81,7 @@ class ShimUpgradeTest(unittest.TestCase):
             self.start_with_old_records()
         with Cluster(self.data) as cluster:
             (self.seen / "restarts.end").touch()
-            until(lambda: self.runs("restarts") == 2)
+            eventually(lambda: self.runs("restarts") == 2)
             self.assertEqual(self.runs("stays"), 1)
             script = self.find("restarts.1.script")
             for step in (b"pod-shm", b"image-volume", b"node", b"console"):

@@ -1,12 +1,8 @@
 """`mypy --strict` accepts a program that uses the package, and sees its real types."""
-import os
-import pathlib
-import shutil
-import subprocess
-import tempfile
 import unittest
 
-import skiff
+import support
+from type_checker import check_types
 
 # With --strict, an ignore comment that silences no error is an error itself.
 PROGRAM = '''
@@ -64,18 +60,10 @@ asyncio.run(main())
 '''
 
 
-@unittest.skipUnless(shutil.which("mypy"), "needs mypy")
 class TypingTest(unittest.TestCase):
     def test_a_program_passes_strict_checks(self):
-        environment = {name: value for name, value in os.environ.items()
-                       if name not in ("PYTHONPATH", "LD_PRELOAD")}
-        environment["MYPYPATH"] = str(pathlib.Path(skiff.__file__).parents[1])
-        with tempfile.TemporaryDirectory() as directory:
-            said = subprocess.run(["mypy", "--strict", "--follow-imports=silent", "-c", PROGRAM],
-                                  cwd=directory, env=environment, capture_output=True, text=True,
-                                  check=False)
-        self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
+        check_types(PROGRAM)
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

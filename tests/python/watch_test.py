@@ -5,7 +5,7 @@ import threading
 import unittest
 
 import skiff
-from support import SOON, ClusterTest, config_map
+from simulated import SOON, ClusterTest, config_map
 
 
 class Watching(ClusterTest):

@@ -3,7 +3,7 @@ import tempfile
 import unittest
 
 import skiff
-import support
+from simulated import SOON, job
 
 
 class WorkerTest(unittest.TestCase):
@@ -15,7 +15,7 @@ class WorkerTest(unittest.TestCase):
                               labels={"rack": "a"}, runtime="fake") as worker:
                 self.assertEqual((worker.name, worker.node_ip), ("edge", "127.0.0.1"))
                 self.assertEqual(cluster.get("node", "edge")["metadata"]["labels"]["rack"], "a")
-                result = cluster.run_job(support.job("hello", "from afar"), timeout=support.SOON)
+                result = cluster.run_job(job("hello", "from afar"), timeout=SOON)
                 self.assertIn(b"from afar", cluster.logs(result.containers[0].pod))
                 with self.assertRaisesRegex(skiff.AlreadyExistsError, "kubectl delete node edge"):
                     skiff.Worker(f"{directory}/twin", cluster.url, token, name="edge",

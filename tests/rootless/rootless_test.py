@@ -15,13 +15,10 @@ import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests/services")]
-import hosts
-import real_cluster
+from support import BUILD, ROOT, hosts, real_cluster
+from support.running import LIBC
 
 USER = 41234
-BUILD = pathlib.Path(real_cluster.SKIFF).parent
 
 
 def forbid_namespaces():
@@ -32,7 +29,7 @@ def forbid_namespaces():
              (equals, 0, 1, 435), (give, 0, 0, fail | 38), (give, 0, 0, allow)]
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
     program = struct.pack("HP", len(steps), ctypes.addressof(code))
-    assert hosts.LIBC.prctl(22, ctypes.c_ulong(2), program, 0, 0) == 0
+    assert LIBC.prctl(22, ctypes.c_ulong(2), program, 0, 0) == 0
 
 
 class Hosts(unittest.TestCase):
@@ -76,18 +73,24 @@ class Hosts(unittest.TestCase):
             done = subprocess.run(
                 ["unshare", "--mount", "sh", "-ec", script, "sh", *words], cwd=self.place,
                 capture_output=True, text=True, check=False,
-                env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(self.place / "home"),
+                env={"PATH": f"{self.place}/build/tools/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+                     "HOME": str(self.place / "home"),
                      "TMPDIR": str(self.place / "home"),
-                     "PYTHONPATH": str(self.place / "source/bindings/python"),
+                     "PYTHONPATH": f"{self.place}/source/tests:{self.place}/source/bindings/python",
                      "SKIFF_LIBRARY": str(self.place / "build/libskiff.so"),
                      "SKIFF_BINARY": str(self.place / "build/skiff"), **env})
         left = _processes_in(self.host)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertNotIn("skipped=", done.stderr)
         hosts.eventually(lambda: _processes_in(self.host) if left else [], [])
         self.assertEqual(list((self.place / "home").glob("skiff-*")), [])
 
     def test_a_host_that_only_allows_user_namespaces(self):
         self.run_as_user("Processes", "Containers", "SquashedOwners", "HostNetwork", "Program")
+
+    def test_what_the_host_lacks_is_reported(self):
+        self.run_as_user("Limitations")
+        self.run_as_user("Limitations.test_no_address_is_published_where_nothing_listens", tun=True)
 
     def test_a_host_without_user_namespaces(self):
         self.run_as_user("Processes.test_the_user_and_the_virtual_environment", "NoNamespaces",

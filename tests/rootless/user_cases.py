@@ -1,28 +1,22 @@
 """What an ordinary user does with Skiff. rootless_test.py prepares the host and picks the cases."""
 
 import gzip
-import importlib.util
 import json
 import os
 import pathlib
 import signal
 import subprocess
-import sys
 import tarfile
 import tempfile
 import unittest
 import urllib.request
 import venv
+import warnings
 
 import skiff
-
-TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path.append(str(TESTS / "services"))
-from hosts import PATIENCE, eventually
-
-_spec = importlib.util.spec_from_file_location("images", TESTS / "images/support.py")
-images = importlib.util.module_from_spec(_spec)
-_spec.loader.exec_module(images)
+from images import image_case as images
+from support import SKIFF, start
+from support.hosts import PATIENCE, eventually
 
 HOME = pathlib.Path.home()
 IMAGE, IMAGE_FILE = "tools:test", HOME / "image.tar"
@@ -54,8 +48,7 @@ def pod(name, script, container=(), **spec):
 
 
 def program(*words):
-    return subprocess.run([os.environ["SKIFF_BINARY"], *words], capture_output=True, text=True,
-                          check=False)
+    return subprocess.run([SKIFF, *words], capture_output=True, text=True, check=False)
 
 
 class Case(unittest.TestCase):
@@ -229,6 +222,91 @@ class DelegatedCgroup(Case):
         self.assertEqual(self.inside("member", "grep -x 1 /sys/fs/cgroup/cgroup.procs"), "1\n")
 
 
+class Limitations(Case):
+    """Needs a host without a delegated cgroup."""
+
+    DENY_ALL = ("{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, "
+                "spec: {podSelector: {}}}")
+
+    def setUp(self):
+        self.warned = self.enterContext(warnings.catch_warnings(record=True))
+        warnings.simplefilter("always")
+
+    def reported(self, name):
+        events = self.cluster.list("events", fields="reason=HostLimitation")
+        return "\n".join(event["message"] for event in events if event["type"] == "Warning"
+                         and event["involvedObject"]["name"] == name)
+
+    def condition(self, name):
+        conditions = self.cluster.get("pod", name)["status"]["conditions"]
+        return next((one["message"] for one in conditions
+                     if one["type"] == "skiff.dev/HostLimitation" and one["status"] == "True"), "")
+
+    def test_a_limit_that_is_not_enforced_is_reported(self):
+        cluster = self.open()
+        self.start("plain", "exec sleep 1000")
+        self.assertEqual((self.warned, self.condition("plain")), ([], ""))
+        listed = {one.feature: one for one in cluster.host_limitations()}
+        self.assertEqual(listed["memory-limits"].request, "")
+        self.assertIn("Delegate=yes", listed["memory-limits"].remedy)
+        annotations = cluster.get("node", "node-0")["metadata"]["annotations"]
+        self.assertCountEqual(annotations["skiff.dev/host-limitations"].split(","), listed)
+
+        effect = 'the memory limit of container "main" is not enforced'
+        for name in "first", "second":
+            self.start(name, "exec sleep 1000", {"resources": {"limits": {"memory": "16Mi"}}})
+            self.assertIn(effect, self.condition(name))
+            eventually(lambda name=name: effect in self.reported(name))
+        self.assertEqual([(one.category, one.filename) for one in self.warned],
+                         [(skiff.HostLimitationWarning, __file__)])
+        self.assertIn(f"Pod default/first: {effect}", str(self.warned[0].message))
+        self.assertEqual([one.feature for one in cluster.host_limitations() if one.request],
+                         ["memory-limits"])
+
+    def test_a_policy_that_isolates_nothing_is_reported_while_it_exists(self):
+        cluster = self.open(runtime="process")
+        cluster.create(pod("p", "exec sleep 1000", {"image": ""}, runtimeClassName="process"))
+        cluster.wait("pod", "p", "condition=Ready", timeout=PATIENCE)
+        cluster.apply(self.DENY_ALL)
+        eventually(lambda: 'NetworkPolicy "deny" does not isolate the pod' in self.condition("p"))
+        eventually(lambda: "the policy is not enforced" in self.reported("deny"))
+        cluster.delete("networkpolicy", "deny")
+        eventually(lambda: self.condition("p"), "")
+
+    def test_strict_rejects_such_pods_before_they_run(self):
+        cluster = self.open(runtime="process", strict=True)
+        self.assertTrue(cluster.run(None, ["true"]).result(PATIENCE).succeeded)
+        ran = HOME / "ran"
+        self.assertFalse(cluster.run(None, ["touch", str(ran)], memory="32Mi")
+                         .result(PATIENCE).succeeded)
+        cluster.apply(self.DENY_ALL)
+        self.assertFalse(cluster.run(None, ["touch", str(ran)]).result(PATIENCE).succeeded)
+        self.assertFalse(ran.exists())
+        rejected = [one["status"] for one in cluster.list("pods")
+                    if one["status"]["phase"] == "Failed"]
+        self.assertEqual([status["reason"] for status in rejected], ["HostLimitation"] * 2)
+        for cause in "memory limit", 'NetworkPolicy "deny"':
+            self.assertEqual(sum(cause in status["message"] for status in rejected), 1)
+
+    def test_no_address_is_published_where_nothing_listens(self):
+        cluster = self.open()
+        cluster.apply("""
+{apiVersion: v1, kind: Service, metadata: {name: web},
+ spec: {type: LoadBalancer, ports: [{port: 80}]}}
+---
+{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: site},
+ spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}}""")
+        eventually(lambda: "not reachable from outside" in self.reported("web"))
+        eventually(lambda: "the Ingress is not served" in self.reported("site"))
+        conditions = eventually(lambda: cluster.get("service", "web")["status"].get("conditions"))
+        self.assertEqual((conditions[0]["status"], conditions[0]["reason"]),
+                         ("False", "HostLimitation"))
+        cluster.settle(PATIENCE)
+        for kind, name in ("service", "web"), ("ingress", "site"):
+            self.assertFalse(cluster.get(kind, name)["status"]["loadBalancer"].get("ingress"))
+        self.assertEqual(self.reported("kubernetes") + self.reported("kube-dns"), "")
+
+
 class HostNetwork(Case):
     def test_pods_have_the_hosts_address(self):
         self.open()
@@ -290,14 +368,10 @@ class Program(unittest.TestCase):
         (HOME / "pod.json").write_text(json.dumps(pod("kept", "echo $RANDOM; sleep 1000")))
         logs = []
         for ending in signal.SIGKILL, signal.SIGTERM:
-            with subprocess.Popen([os.environ["SKIFF_BINARY"], "dev", "--data-dir",
-                                   HOME / ".local/share/skiff"], stdout=subprocess.PIPE) as dev:
-                try:
-                    self.assertRegex(dev.stdout.readline(), b"^ready")
-                    self.assertEqual(program("apply", "-f", HOME / "pod.json").returncode, 0)
-                    logs.append(eventually(lambda: program("logs", "kept").stdout))
-                finally:
-                    dev.send_signal(ending)
+            with start("dev", "--data-dir", HOME / ".local/share/skiff") as dev:
+                self.assertEqual(program("apply", "-f", HOME / "pod.json").returncode, 0)
+                logs.append(eventually(lambda: program("logs", "kept").stdout))
+                dev.stop(ending)
         self.assertEqual(logs[0], logs[1])
 
 

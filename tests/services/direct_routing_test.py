@@ -2,19 +2,14 @@
 that must use the overlay."""
 
 import os
-import pathlib
 import re
 import signal
-import sys
 import unittest
 import uuid
 
-import hosts
-from hosts import TCP, UDP, EchoServer, Namespace, eventually, exchange, server_of
-from real_cluster import PODS, SERVICES, Pod, _pid_with, kubectl_support
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "workers"))
-import machines
+from support import hosts, image, machines, temporary_directory
+from support.hosts import TCP, UDP, EchoServer, Namespace, eventually, exchange, server_of
+from support.real_cluster import PODS, SERVICES, Pod, pid_with
 
 STATE = "ip -br link; ip route show table all; ip rule; nft list ruleset"
 COUNT_VXLAN = """nft -f - <<END
@@ -26,14 +21,14 @@ END"""
 
 class DirectRouting(unittest.TestCase):
     def setUp(self):
-        self.directory = machines.temporary_directory(self.addCleanup)
+        self.directory = temporary_directory(self.addCleanup)
         self.router = self.new_host()
         self.router.sh("ip link add lan type bridge; ip address add 192.0.2.254/24 dev lan; "
                        "ip link set lan up; echo 1 > /proc/sys/net/ipv4/ip_forward")
         self.a, self.b = self.host_on_the_lan(1), self.host_on_the_lan(2)
         self.server = machines.Server(self.directory, "a", self.addCleanup, "--direct-routing",
-                                      command="dev", ip="192.0.2.1", enter=self.a.entered)
-        kubectl_support.write_image(self.directory / "image.tar")
+                                      command="dev", ip="192.0.2.1", host=self.a)
+        image.write_image(self.directory / "image.tar")
         self.server.skiff("image", "load", self.directory / "image.tar")
         self.api = self.server.start().api
         self.addCleanup(self.server.stop)
@@ -60,18 +55,18 @@ class DirectRouting(unittest.TestCase):
 
     def join(self, name, host, *flags):
         worker = machines.Worker(self.directory, name, self.addCleanup, "--name", name,
-                                 "--stop-pods", enter=host.entered).join(self.server, *flags)
+                                 "--stop-pods", host=host).join(self.server, *flags)
         self.addCleanup(worker.stop)
         return worker
 
     def pod(self, name, node):
         marker = uuid.uuid4().hex
-        made = kubectl_support.pod(name, "trap exit TERM; sleep 1000 & wait", nodeName=node)
+        made = image.pod(name, "trap exit TERM; sleep 1000 & wait", nodeName=node)
         made["metadata"]["labels"] = {"app": name}
         made["spec"]["containers"][0]["env"] = [{"name": "MARKER", "value": marker}]
         self.api.call("POST", PODS, made)
         eventually(lambda: self.api.phase(name), "Running")
-        pod = Pod(name, eventually(lambda: _pid_with(marker)),
+        pod = Pod(name, eventually(lambda: pid_with(marker)),
                   self.api.get(f"{PODS}/{name}")["status"]["podIP"])
         self.addCleanup(pod.close)
         self.addCleanup(EchoServer(pod, name).close)

@@ -6,9 +6,9 @@ import subprocess
 import tempfile
 import unittest
 
-import hosts
-from hosts import PATIENCE, eventually, server_of
-from real_cluster import SKIFF, Cluster, host_on_a_lan
+from support import SKIFF, hosts
+from support.hosts import PATIENCE, eventually, server_of
+from support.real_cluster import Cluster, host_on_a_lan
 
 NODES = "/api/v1/nodes"
 

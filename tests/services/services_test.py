@@ -3,9 +3,9 @@
 import signal
 import unittest
 
-import hosts
-from hosts import TCP, UDP, EchoServer, eventually, exchange, server_of
-from real_cluster import PODS, SERVICES, Cluster, host_on_a_lan
+from support import hosts
+from support.hosts import TCP, UDP, EchoServer, eventually, exchange, server_of
+from support.real_cluster import PODS, SERVICES, Cluster, host_on_a_lan
 
 
 def node_port(spec, kind):

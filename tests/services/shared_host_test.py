@@ -5,9 +5,9 @@ import signal
 import subprocess
 import unittest
 
-import hosts
-from hosts import Namespace, eventually, exchange, server_of
-from real_cluster import SKIFF, Cluster, host_on_a_lan
+from support import SKIFF, hosts
+from support.hosts import Namespace, eventually, exchange, server_of
+from support.real_cluster import Cluster, host_on_a_lan
 
 STATE = "ip -br link; ip route show table all; ip rule; nft list ruleset"
 

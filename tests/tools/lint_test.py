@@ -9,12 +9,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools/lint"))
-
 import released
+import support
+from support import BUILD, ROOT
 
-VENV = Path(os.environ.get("SKIFF_BINARY", ROOT / "build/skiff")).parent / "lint/venv"
+VENV = BUILD / "lint/venv"
 OLD = "".join(f"int badName{number}() {{ return {number}; }}\n" for number in range(30))
 
 
@@ -113,4 +112,4 @@ class LintTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    support.main()

@@ -3,7 +3,8 @@
 import signal
 import unittest
 
-from machines import PODS, Server, eventually, pod, simulated_worker, temporary_directory
+from support import eventually, temporary_directory
+from support.machines import PODS, Server, pod, simulated_worker
 
 
 class Failover(unittest.TestCase):

@@ -5,17 +5,8 @@ import subprocess
 import time
 import unittest
 
-from machines import (
-    PODS,
-    SKIFF,
-    Api,
-    Server,
-    eventually,
-    free_port,
-    pod,
-    simulated_worker,
-    temporary_directory,
-)
+from support import SKIFF, eventually, free_port, temporary_directory
+from support.machines import PODS, Api, Server, pod, simulated_worker
 
 
 class Join(unittest.TestCase):

@@ -2,7 +2,8 @@
 
 import unittest
 
-from machines import PODS, Api, Server, eventually, pod, simulated_worker, temporary_directory
+from support import eventually, temporary_directory
+from support.machines import PODS, Api, Server, pod, simulated_worker
 
 DEFAULT = "/api/v1/namespaces/default"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces"
