@@ -244,6 +244,21 @@ TEST_CASE("PodThatIsGoneIsAnError") {
   CHECK(std::filesystem::is_empty(node.lease_dir()));
 }
 
+TEST_CASE("UpdateMtuChangesRunningPodsAndSkipsEndedOnes") {
+  if (!IsRoot()) return;
+  const ScratchHost host;
+  const TestNode node = host.Open();
+  FakePod ended;
+  const FakePod running;
+  node.Attach("ended", ended);
+  node.Attach("running", running);
+  ended.Kill();
+  node.space->SetMtu(1300);
+  CHECK(node.pods->UpdateMtu() == absl::OkStatus());
+  CHECK(node.space->inside_routing().GetLink("pod3")->mtu == 1300);
+  CHECK(Rtnetlink::Open(*NetworkNamespace::OfProcess(running.pid()))->GetLink("eth0")->mtu == 1300);
+}
+
 TEST_CASE("MissingLinksAreNotFoundOrNothingToDelete") {
   if (!IsRoot()) return;
   const ScratchHost host;
