@@ -160,7 +160,7 @@ void skiff_options_free(skiff_options** options) {
 skiff_code skiff_cluster_open(const skiff_options* options, skiff_cluster** cluster,
                               skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {
-    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster)}));
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("cluster", cluster)}));
     const skiff_options defaults;
     const skiff_options& given = options == nullptr ? defaults : *options;
     if (given.out_of_memory) return absl::ResourceExhaustedError("out of memory for the options");

@@ -12,10 +12,10 @@
 #include "absl/strings/str_split.h"
 #include "api/pod_resources.h"
 #include "base/mutex.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "node/pod_plan.h"
 #include "node/volumes.h"
-#include "runtime/image/digest.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/records.h"
 
@@ -58,7 +58,7 @@ UnitLayout LayOutUnits(const corev1::PodSpec& pod, const std::string& resource) 
 }
 
 absl::StatusOr<PodUnits> ReadPodUnits(const std::string& volumes_dir) {
-  const absl::StatusOr<std::string> text = runtime::ReadWholeFile(volumes_dir + kDeviceRecord);
+  const absl::StatusOr<std::string> text = ReadFileContents(volumes_dir + kDeviceRecord);
   PodUnits out;
   if (absl::IsNotFound(text.status())) return out;
   SKIFF_RETURN_IF_ERROR(text.status());

@@ -15,8 +15,8 @@
 #include "api/json_value.h"
 #include "api/pod_resources.h"
 #include "api/validation/names.h"
+#include "base/read_file.h"
 #include "base/status.h"
-#include "runtime/image/digest.h"
 #include "runtime/linux/mounts.h"
 
 namespace skiff::node {
@@ -221,7 +221,7 @@ class DevicesParser {
 };
 
 absl::StatusOr<DeviceConfig> ParseDevicesFile(const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, runtime::ReadWholeFile(path));
+  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, ReadFileContents(path));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(yaml));
   if (documents.empty()) return DeviceConfig();
   if (documents.size() > 1) return absl::InvalidArgumentError("it must hold one YAML document");

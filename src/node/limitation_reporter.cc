@@ -13,6 +13,10 @@
 namespace skiff::node {
 namespace {
 
+constexpr absl::Duration kPolicyListRetry = absl::Seconds(1);
+// A ReplicaSet or a StatefulSet replaces a failed pod at once, and the next one is rejected too.
+constexpr absl::Duration kReplicaRejectionDelay = absl::Minutes(1);
+
 // Every cluster has these two, so they are no request of the user's.
 bool IsBuiltInService(const metav1::ObjectMeta& service) {
   return (service.namespace_() == "default" && service.name() == "kubernetes") ||
@@ -129,9 +133,24 @@ void LimitationReporter::Admit(const std::string& uid, PodRecord& pod) {
         if (now == nullptr) return;
         now->awaits_admission = false;
         if (!node_.running) return;
+        if (!list.ok() && node_.options.strict && !now->state) {
+          return Hold(uid, kPolicyListRetry, [this, uid](PodRecord& later) { Admit(uid, later); });
+        }
         Check(*now, list.ok() ? list->items : CachedPolicies(*now), /*is_new=*/true);
         node_.workers.Sync(uid);
       });
+}
+
+void LimitationReporter::Hold(const std::string& uid, absl::Duration time,
+                              std::function<void(PodRecord&)> then) {
+  node_.Find(uid)->awaits_admission = true;
+  node_.loop->PostAfter(time, [this, alive = node_.alive, uid, then = std::move(then)] {
+    const PodRecordPtr pod = *alive && node_.running ? node_.Find(uid) : nullptr;
+    if (pod == nullptr) return;
+    pod->awaits_admission = false;
+    then(*pod);
+    node_.workers.Sync(uid);
+  });
 }
 
 void LimitationReporter::OnPodChanged(const api::Object& before, PodRecord& pod) {
@@ -169,8 +188,10 @@ void LimitationReporter::Check(PodRecord& pod, const Policies& policies, bool is
     node_.RecordEvent(pod, "Warning", kHostLimitationReason, message);
   }
   pod.memory.unmet_requests = absl::StrJoin(messages, "\n");
-  if (may_reject && !messages.empty()) {
-    pod.memory.refusal = {kHostLimitationReason, *pod.memory.unmet_requests};
+  if (!may_reject || messages.empty()) return;
+  pod.memory.refusal = {kHostLimitationReason, *pod.memory.unmet_requests};
+  if (typed.spec().restart_policy() == "Always" && typed.metadata().owner_references_size() > 0) {
+    Hold(typed.metadata().uid(), kReplicaRejectionDelay, [](PodRecord&) {});
   }
 }
 

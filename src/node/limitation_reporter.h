@@ -35,6 +35,8 @@ class LimitationReporter {
              std::function<std::vector<UnmetRequest>(const api::Object&)> unmet_requests);
   void WatchPolicies();
   void OnPoliciesChanged();
+  // Keeps the pod from being synced for `time`, and then calls `then`.
+  void Hold(const std::string& uid, absl::Duration time, std::function<void(PodRecord&)> then);
   bool EscapesPolicies(const PodRecord& pod) const;
   Policies CachedPolicies(const PodRecord& pod) const;
   void Check(PodRecord& pod, const Policies& policies, bool is_new);

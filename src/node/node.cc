@@ -125,8 +125,8 @@ bool Node::Settled() const {
          node_status_.Settled() && volume_deleter_->Settled() &&
          std::none_of(pods_.begin(), pods_.end(), [](const auto& entry) {
            const Pod& pod = *entry.second;
-           return pod.dirty || pod.awaits_admission || pod.reporting.writing ||
-                  (pod.busy && !pod.paused);
+           return pod.dirty || (pod.awaits_admission && !pod.memory.refusal) ||
+                  pod.reporting.writing || (pod.busy && !pod.paused);
          });
 }
 
@@ -261,8 +261,8 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     const auto& typed = now->As<corev1::Pod>();
     if (pod->runtime == nullptr) pod->runtime = RuntimeFor(typed);
     if (pod->ip.empty()) pod->ip = typed.status().pod_ip();
-    // The previous kubelet may have started the pod and died before it wrote a status.
-    if (pod->ip.empty() && pod->state && pod->runtime->RunsProcesses() &&
+    // The previous kubelet may have died before it wrote a status, or had another address.
+    if (pod->state && (pod->ip.empty() || pod->state->alive) && pod->runtime->RunsProcesses() &&
         !context_.HasOwnAddress(*pod)) {
       pod->ip = options_.host_ip;
     }
@@ -439,7 +439,10 @@ void Node::CountEnds(Pod& pod) {
 void Node::Sync(const std::string& uid) {
   const PodPtr pod = Find(uid);
   if (pod == nullptr || !running_ || pod->busy) return;  // At its end the action comes back here.
-  if (pod->awaits_admission) return;
+  if (pod->awaits_admission && pod->object != nullptr &&
+      !pod->object->meta().has_deletion_timestamp()) {
+    return;
+  }
   if (pod->wake != 0) loop_->Cancel(pod->wake);
   pod->wake = 0;
   if (pod->object == nullptr) {

@@ -38,7 +38,7 @@ struct PodRecord {
   bool removed = false;           // Only its address is left on the node.
   bool detached = false;          // Its address has been released.
   bool stale_volumes = false;     // The content of its volumes has changed.
-  bool awaits_admission = false;  // LimitationReporter is reading the network policies.
+  bool awaits_admission = false;  // LimitationReporter keeps the pod from being synced.
   Executor::TimerId wake = 0;
   std::map<std::string, bool> ready;  // The results of readiness probes, by container.
   // By container, until it starts. Dropping one cancels it.

@@ -14,8 +14,8 @@
 #include "absl/strings/strip.h"
 #include "api/codec.h"
 #include "api/json_value.h"
+#include "base/read_file.h"
 #include "base/status.h"
-#include "runtime/image/digest.h"
 
 namespace skiff::node {
 namespace {
@@ -106,7 +106,7 @@ absl::StatusOr<runtime::RegistryConfig::Host> ReadRegistryHost(const api::JsonVa
                                    std::pair("cert_file", &out.tls.identity.certificate_pem),
                                    std::pair("key_file", &out.tls.identity.key_pem)}) {
     if (tls.TextOf(field).empty()) continue;
-    const auto text = runtime::ReadWholeFile(dir / tls.TextOf(field));
+    const auto text = ReadFileContents(dir / tls.TextOf(field));
     if (!text.ok() || !absl::StrContains(*text, "-----BEGIN ")) {
       return absl::InvalidArgumentError(absl::StrCat(
           path, ".tls.", field, ": ", text.ok() ? "the file is not PEM" : text.status().message()));
@@ -125,7 +125,7 @@ absl::string_view WithoutUrlScheme(absl::string_view key) {
 
 absl::StatusOr<runtime::RegistryConfig> ParseRegistriesFile(const std::string& path) {
   constexpr char kNoFallback[] = "disable-default-registry-endpoint";
-  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, runtime::ReadWholeFile(path));
+  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, ReadFileContents(path));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(yaml));
   runtime::RegistryConfig out;
   if (documents.empty()) return out;

@@ -20,6 +20,7 @@
 #include "cluster/workers/node_readiness.h"
 #include "cluster/workers/server_link.h"
 #include "cluster/workers/worker_addresses.h"
+#include "node/limitation_log.h"
 #include "node/registries_file.h"
 
 namespace skiff {
@@ -190,6 +191,7 @@ class JoinedWorker final : public Worker {
     node.direct_routing = options_.direct_routing;
     node.eviction_hard = options_.eviction_hard;
     node.strict = options_.strict;
+    node.limitation_log = &limitations_;
     node.cluster_images = [this](const ImageReference& image, runtime::ImageStore* store,
                                  http::Cancellation* cancellation) {
       return FetchImageFromServers(link_->image_servers(), image, store, cancellation);
@@ -223,6 +225,7 @@ class JoinedWorker final : public Worker {
   const std::shared_ptr<LogSink> sink_;
   const SystemClock clock_;
   Metrics metrics_;
+  node::LimitationLog limitations_;
   Mutex mutex_;  // Of Close.
   WorkerIdentity identity_;
   // A first join may have created the Node. Its key must then stay, or the name would be lost.

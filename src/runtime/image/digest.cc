@@ -61,11 +61,4 @@ absl::StatusOr<std::string> DigestOfFile(const std::string& path) {
   return sha.Finish();
 }
 
-absl::StatusOr<std::string> ReadWholeFile(const std::string& path) {
-  std::string out;
-  SKIFF_RETURN_IF_ERROR(
-      ReadChunks(path, [&](absl::string_view chunk) { out.append(chunk.data(), chunk.size()); }));
-  return out;
-}
-
 }  // namespace skiff::runtime

@@ -27,6 +27,5 @@ class Sha256 {
 std::string DigestOf(absl::string_view bytes);
 // Reads the file through. Errors name the path.
 absl::StatusOr<std::string> DigestOfFile(const std::string& path);
-absl::StatusOr<std::string> ReadWholeFile(const std::string& path);
 
 }  // namespace skiff::runtime
