@@ -20,7 +20,7 @@ INCLUDE_DIRECTORIES = (ROOT / "src", ROOT, ROOT / "include")
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 RAW_STRING = re.compile(r'R"(\w*)\(.*?\)\1"', re.DOTALL)
 STRING_OR_COMMENT = re.compile(r'''"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])'|//.*''')
-UNQUALIFIED_NAME = re.compile(r"(?<![\w.>:])[A-Za-z_]\w*")
+USING_DECLARATION = re.compile(r"^using [\w:]+::(\w+);", re.MULTILINE)
 TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>")
 TYPE_OR_MACRO = re.compile(r"(?:struct|class|union|enum(?: class)?|#define) (\w+)\b(?!::)")
 DECLARATOR = re.compile(r"[\w:&*\[\] ]+?[ &*](\w+) ?(?:[(\[{;]|= |=$)")
@@ -32,7 +32,7 @@ HARMLESS = "namespace fs = std::filesystem;"
 @dataclass(frozen=True)
 class Names:
     declared: frozenset[str]  # At namespace scope, and macros.
-    used: frozenset[str]
+    imported: frozenset[str]  # By using-declarations, which files may repeat.
     includes: tuple[Path, ...]
 
 
@@ -58,7 +58,7 @@ def read_names(path: Path) -> Names:
     declared: set[str] = set()
     for line in re.finditer(r"^\S.*", code, re.MULTILINE):
         declared.update(names_declared_by(line[0].rstrip(), code[line.start():line.end() + 2000]))
-    return Names(frozenset(declared), frozenset(UNQUALIFIED_NAME.findall(code)),
+    return Names(frozenset(declared), frozenset(USING_DECLARATION.findall(code)),
                  tuple(each for each in candidates if each.is_file()))
 
 
@@ -73,7 +73,7 @@ class Source:
                 self.headers.add(header)
                 pending += read_names(header).includes
         self.included = {name for header in self.headers for name in read_names(header).declared}
-        self.used = own.used
+        self.imported = own.imported
         self.declared = own.declared
         # A definition of what a header with the file's own stem declares is not file-local.
         public = {name for header in self.headers if header.stem == path.stem
@@ -82,9 +82,11 @@ class Source:
 
     def disturbs(self, other: "Source") -> bool:
         """Whether this file's local names collide with what `other` declares or includes."""
-        shared_api = self.included & other.included
-        private = self.local - shared_api
-        return bool(self.local & other.declared or private & other.included)
+        if self.local & other.declared or (self.local - self.included) & other.included:
+            return True
+        return bool(self.imported) and any(
+            self.imported & read_names(file).declared
+            for file in (other.path, *(other.headers - self.headers)))
 
 
 def batches(paths: list[Path], size: int) -> list[list[Path]]:
