@@ -177,5 +177,6 @@ def perform(folder, arguments, play):
             script.rewrite(outputs)
     print(f"{sum(map(len, played))} steps, {failures} disagree, {time.monotonic() - begun:.0f} s")
     if failures and not rewrite:
-        print(f"To record what is meant: python3 {sys.argv[0]} --rewrite, and read the diff.")
+        print(f"To record what is meant: PYTHONPATH=tests python3 {sys.argv[0]} --rewrite, "
+              "and read the diff.")
     return 1 if failures else 0

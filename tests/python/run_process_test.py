@@ -6,6 +6,7 @@ import real_pods
 import skiff
 from client_cases import times_out_with
 from simulated import SOON
+from support import eventually
 
 NO_IMAGE = """{apiVersion: batch/v1, kind: Job, metadata: {name: bare}, spec: {template: {spec: {
   restartPolicy: Never, containers: [{name: main, command: [echo, bare]}]}}}}"""
@@ -51,7 +52,7 @@ class ProcessTest(unittest.TestCase):
             return found
 
         handle = self.cluster.run(None, "trap exit TERM; sleep 86399 & wait")
-        real_pods.until(sleepers)
+        eventually(sleepers)
         self.assertEqual(handle.cancel(SOON).reason, "Cancelled")
         self.assertEqual(sleepers(), 0)
 
