@@ -75,7 +75,14 @@ CertificateRenewer::CertificateRenewer(
       logger_(std::move(logger)),
       on_result_(std::move(on_result)) {}
 
+void CertificateRenewer::RetryNow() {
+  if (retry_timer_ == 0) return;
+  backoff_ = absl::ZeroDuration();
+  RenewNow();
+}
+
 void CertificateRenewer::RenewNow() {
+  pool_->loop()->Cancel(std::exchange(retry_timer_, 0));
   request_.now = pool_->loop()->clock().Now();
   ServerPool::Call call;
   call.method = "POST";
@@ -110,7 +117,7 @@ void CertificateRenewer::OnResponse(const absl::StatusOr<std::string>& body) {
       logger_.Warning("cannot renew the node's certificates: %s", enrollment.status().message());
     }
     backoff_ = std::clamp(backoff_ * 2, kMinRenewalBackoff, kMaxRenewalBackoff);
-    pool_->loop()->PostAfter(backoff_, [this] { RenewNow(); });
+    retry_timer_ = pool_->loop()->PostAfter(backoff_, [this] { RenewNow(); });
   }
   on_result_(enrollment);
 }

@@ -31,6 +31,8 @@ class CertificateRenewer {
                      std::function<void(const absl::StatusOr<Enrollment>&)> on_result);
 
   void RenewNow();
+  // Ends the back-off after a failed renewal, if there is one.
+  void RetryNow();
   void ScheduleAfter(const Enrollment& enrollment);
 
   const EnrollRequest& request() const { return request_; }
@@ -45,6 +47,7 @@ class CertificateRenewer {
   const Logger logger_;
   const std::function<void(const absl::StatusOr<Enrollment>&)> on_result_;
   absl::Duration backoff_;
+  Executor::TimerId retry_timer_ = 0;
 };
 
 }  // namespace skiff::client

@@ -72,6 +72,8 @@ void ServerLink::Save() {
 void ServerLink::OnPoolChange() {
   if (std::exchange(identity_.servers, pool_.addresses()) != pool_.addresses()) Save();
   if (on_server_) on_server_(pool_.current());
+  // A worker that has started without a server claims its address with this renewal.
+  renewer_.RetryNow();
 }
 
 void ServerLink::OnRenewal(const absl::StatusOr<client::Enrollment>& enrollment) {
