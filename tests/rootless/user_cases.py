@@ -288,6 +288,20 @@ class Limitations(Case):
         for cause in "memory limit", 'NetworkPolicy "deny"':
             self.assertEqual(sum(cause in status["message"] for status in rejected), 1)
 
+    def test_a_rejected_replica_is_not_replaced_at_once(self):
+        cluster = self.open(strict=True)
+        template = pod("web", "exec sleep 1000", {"resources": {"limits": {"cpu": "1"}}},
+                       restartPolicy="Always", terminationGracePeriodSeconds=30)
+        cluster.create({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
+                        "spec": {"selector": {"matchLabels": {"app": "web"}}, "template": {
+                            "metadata": {"labels": {"app": "web"}}, "spec": template["spec"]}}})
+        name = eventually(lambda: cluster.list("pods"))[0]["metadata"]["name"]
+        eventually(lambda: "the CPU limit" in self.reported(name))
+        cluster.settle(PATIENCE)
+        self.assertEqual([one["status"]["phase"] for one in cluster.list("pods")], ["Pending"])
+        cluster.delete("deployment", "web")
+        eventually(lambda: cluster.list("pods"), [])
+
     def test_no_address_is_published_where_nothing_listens(self):
         cluster = self.open()
         cluster.apply("""
