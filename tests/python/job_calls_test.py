@@ -147,6 +147,12 @@ def stored_spec(calls):
     return json.dumps(spec, sort_keys=True)
 
 
+def created_pods(calls):
+    calls.cluster.settle()
+    return [event["message"] for event
+            in calls.cluster.list("events", calls.namespace, fields="reason=SuccessfulCreate")]
+
+
 def result_while_deleted(calls):
     """Repeats until the deletion comes after the wait has begun."""
     delay = BRIEFLY
@@ -200,6 +206,8 @@ CASES = {
                        r"failed Cancelled \[\] b'' the Job was cancelled"),
     "cancel_suspended": ([create(spec={"suspend": True}), CANCEL],
                          r"failed Cancelled \[\] b'' the Job was cancelled"),
+    "cancel_suspended_creates_no_pod": ([create(spec={"suspend": True}), CANCEL, created_pods],
+                                        r"\[\]"),
     "cancel_ended": ([run(annotations=QUICK), RESULT, CANCEL], "succeeded CompletionsReached .*"),
     "logs": ([run(annotations=ENDLESS), pods_are("Running"), call("logs")], r"b'started\\n'"),
     "logs_without_pod": ([create(spec={"suspend": True}), call("logs")],

@@ -235,14 +235,16 @@ class Operations:
         return JobOutput(**vars(result), output=output)
 
     async def cancel_job(self, name: str, namespace: str, deadline: Deadline) -> JobResult:
-        _, result = await self.poll_job(name, namespace)
-        if result:
-            return result
+        job = await self._get(JOBS, name, namespace)
+        if end := _end_condition(job):
+            return await self.io.call(_job_result, self.backend, job, end)
         # An expired deadline makes the Job controller stop the pods and fail the Job. Unlike a
         # deletion, that leaves a result which every process can read.
+        spec = {"activeDeadlineSeconds": 0, "suspend": False}
+        if job["spec"].get("suspend"):
+            spec["parallelism"] = 0  # The Job is resumed to expire, and must not start a pod.
         await self.io.call(self.backend.patch, JOBS, name, {
-            "metadata": {"annotations": {CANCELLED: "true"}},
-            "spec": {"activeDeadlineSeconds": 0, "suspend": False}}, namespace)
+            "metadata": {"annotations": {CANCELLED: "true"}}, "spec": spec}, namespace)
         return await self.finish_job(name, namespace, deadline)
 
     async def find_pod(self, target: str, container: str | None,

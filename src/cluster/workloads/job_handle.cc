@@ -1,3 +1,5 @@
+#include "absl/strings/str_cat.h"
+#include "api/codec.h"
 #include "base/status.h"
 #include "cluster/workloads/job_result.h"
 #include "skiff/jobs.h"
@@ -29,11 +31,16 @@ absl::StatusOr<JobOutput> Job::Result(absl::Duration timeout) const {
 absl::StatusOr<JobResult> Job::Cancel(absl::Duration timeout) const {
   auto ended = cluster_->WaitJob(ref_, absl::ZeroDuration());
   if (!absl::IsDeadlineExceeded(ended.status())) return ended;
+  SKIFF_ASSIGN_OR_RETURN(const std::string json, cluster_->Get(ref_));
+  batchv1::Job job;
+  SKIFF_RETURN_IF_ERROR(api::DecodeJson(json, &job));
   // An expired deadline makes the Job controller stop the pods and fail the Job. Unlike a deletion,
-  // that leaves a result which every process can read.
-  const std::string patch = std::string(R"({"metadata":{"annotations":{")") +
-                            cluster::kCancelledAnnotation +
-                            R"(":"true"}},"spec":{"activeDeadlineSeconds":0,"suspend":false}})";
+  // that leaves a result which every process can read. A suspended Job has to be resumed to expire,
+  // and must not start a pod then.
+  const std::string patch =
+      absl::StrCat(R"({"metadata":{"annotations":{")", cluster::kCancelledAnnotation,
+                   R"(":"true"}},"spec":{"activeDeadlineSeconds":0,"suspend":false)",
+                   job.spec().suspend() ? R"(,"parallelism":0)" : "", "}}");
   SKIFF_RETURN_IF_ERROR(cluster_->Patch(ref_, patch).status());
   return Wait(timeout);
 }
