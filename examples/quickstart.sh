@@ -3,7 +3,14 @@
 # in real containers, breaks and heals them, runs two tiers with Services and a claim, and removes
 # everything. Prints what happened and how long each step took. Needs root (namespaces, cgroups,
 # links). Safe to repeat.
+#
+#   sh examples/quickstart.sh [PROGRAM]     with an installed skiff PROGRAM, nothing is built
 set -eu
+skiff=""
+if [ $# -gt 0 ]; then
+  skiff=$(command -v "$1") || { echo "quickstart: there is no program $1" >&2; exit 1; }
+  skiff=$(realpath "$skiff")
+fi
 cd "$(dirname "$0")/.."
 
 if [ "$(id -u)" != 0 ]; then
@@ -20,11 +27,15 @@ step() {
   [ -z "$1" ] || printf '\n== %s\n' "$1"
 }
 
-step "Setting up and building"
-sh tools/setup.sh skiff
+included=""
+if [ -z "$skiff" ]; then
+  step "Setting up and building"
+  sh tools/setup.sh skiff
+  skiff=$PWD/build/skiff
+  included=", set-up and build included"
+fi
 
 work=$(mktemp -d /tmp/skiff-quickstart.XXXXXX)
-skiff=$PWD/build/skiff
 pid=""
 cleanup() {
   status=$?
@@ -151,4 +162,4 @@ pid=""
 step ""
 
 echo
-echo "Done in $((($(date +%s%N) - started) / 1000000000)) s, set-up and build included."
+echo "Done in $((($(date +%s%N) - started) / 1000000000)) s$included."

@@ -95,6 +95,13 @@ def ginkgo(kept, report, options, suite_options=()):
             (spec["State"] != "skipped" or "Failure" in spec)}
 
 
+def run_against(kept, name, options, kubeconfig):
+    """Runs specs on an existing cluster, and returns their states."""
+    return ginkgo(kept, kept / f"{name}.json", options,
+                  [f"--kubeconfig={kubeconfig}", "--allowed-not-ready-nodes=-1",
+                   "--disable-log-dump", "--dump-logs-on-failure=false"])
+
+
 @contextlib.contextmanager
 def running(command, log_path):
     """Runs a command of Skiff from when it is ready until the context ends."""
@@ -142,9 +149,7 @@ def run(kept, name, options, layout):
                                      address, "--kubeconfig", config], kept / f"{name}.log"))
         if two_hosts:
             stack.enter_context(running(worker_command(data, place), kept / f"{name}-worker.log"))
-        return ginkgo(kept, kept / f"{name}.json", options,
-                      [f"--kubeconfig={config}", "--allowed-not-ready-nodes=-1",
-                       "--disable-log-dump", "--dump-logs-on-failure=false"])
+        return run_against(kept, name, options, config)
 
 
 def summarize(wanted, states, total):
@@ -167,7 +172,8 @@ def summarize(wanted, states, total):
     return unexplained == 0
 
 
-def run_all(kept, focus, layout):
+def run_all(kept, focus, run_specs, at_once=AT_ONCE):
+    """Runs the specs through `run_specs(name, ginkgo_options)`, which returns their states."""
     selection = [f"--focus={focus}" if focus else r"--focus=\[Conformance\]"]
     wanted = ginkgo(kept, kept / "selected.json", ["--dry-run", *selection])
     if not wanted:
@@ -175,10 +181,9 @@ def run_all(kept, focus, layout):
     serial = [name for name in wanted if re.search(SERIAL, name)]
     states = {}
     if len(serial) < len(wanted):
-        states |= run(kept, "parallel", [f"--procs={AT_ONCE}", *selection, f"--skip={SERIAL}"],
-                      layout)
+        states |= run_specs("parallel", [f"--procs={at_once}", *selection, f"--skip={SERIAL}"])
     if serial:
-        states |= run(kept, "serial", [*selection, "--label-filter=Serial"], layout)
+        states |= run_specs("serial", [*selection, "--label-filter=Serial"])
     listed = source_of(kept) / "test/conformance/testdata/conformance.yaml"
     total = len(wanted) if focus else listed.read_text(encoding="utf-8").count("- testname:")
     return summarize(wanted, states, total)
@@ -197,7 +202,8 @@ def main():
     kept = arguments.directory.resolve()
     if arguments.isolated:
         focus = NETPOL if arguments.netpol else arguments.focus
-        sys.exit(not run_all(kept, focus, arguments))
+        sys.exit(not run_all(kept, focus,
+                             lambda name, options: run(kept, name, options, arguments)))
     if os.geteuid() != 0:
         skip_run("real containers need root")
     if not arguments.no_build:

@@ -1,4 +1,5 @@
-"""Minimal Debian 12 roots for packages.py. As a script, it downloads what those tests need.
+"""Minimal Debian 12 roots for packages.py and tests/stock_host. As a script, it downloads what
+packages.py needs.
 
     python3 roots.py BUILD
 """
@@ -35,33 +36,44 @@ exec env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LC_ALL=C.UTF-8 bas
 """
 
 
+def dependencies(deb):
+    """Returns the names of the packages that a .deb depends on."""
+    return sorted(re.findall(r"(?:^|, )([^\s,]+)", run("dpkg-deb", "--field", deb, "Depends")))
+
+
 def extra_packages(kind, build):
     """What a root has beyond Debian's essential packages."""
     if kind == "deb":  # Exactly what the package declares.
-        depends = run("dpkg-deb", "--field", next(build.glob("dist/*.deb")), "Depends")
-        return sorted(re.findall(r"(?:^|, )([^\s,]+)", depends))
+        return dependencies(next(build.glob("dist/*.deb")))
     return {"minimal": ["libstdc++6"], "python": ["libstdc++6", "python3-venv"]}[kind]
 
 
-def cached(kind, build):
-    key = hashlib.sha256(" ".join(extra_packages(kind, build)).encode()).hexdigest()[:12]
+def location(kind, packages):
+    key = hashlib.sha256(" ".join(packages).encode()).hexdigest()[:12]
     return CACHE / f"root-{kind}-{key}"
 
 
-def bootstrap(kind, build):
-    target = cached(kind, build)
+def cached(kind, build):
+    return location(kind, extra_packages(kind, build))
+
+
+def bootstrap(kind, packages):
+    """Returns a root with these packages beyond the essential ones, made unless it is cached."""
+    target = location(kind, packages)
     if target.exists():
-        return
-    print(f"dist_check: making {target}", flush=True)
+        return target
+    print(f"making {target}", flush=True)
+    CACHE.mkdir(parents=True, exist_ok=True)
     partial = target.with_suffix(".partial")
     # Its mounts are in a namespace of their own, so an interrupted run leaves only files.
     shutil.rmtree(partial, ignore_errors=True)
     settings = [f"--aptopt={line}" for line in run("apt-config", "dump", "Acquire").splitlines()
                 if re.match(r"Acquire::(Check-|https?::Proxy)", line)]
     run("unshare", "--mount", "mmdebstrap", "--variant=essential", *settings,
-        f"--include={','.join(extra_packages(kind, build))}", "bookworm", partial,
+        f"--include={','.join(packages)}", "bookworm", partial,
         *(f"deb {mirror}" for mirror in debian_mirrors()))
     partial.rename(target)
+    return target
 
 
 def inside(root, script):
@@ -75,10 +87,9 @@ def inside(root, script):
 def main():
     if os.geteuid() != 0 or not shutil.which("mmdebstrap"):
         sys.exit("dist_check needs root and mmdebstrap; run: sudo sh tools/setup.sh dist_check")
-    CACHE.mkdir(parents=True, exist_ok=True)
     try:
         for kind in ("minimal", "deb", "python"):
-            bootstrap(kind, pathlib.Path(sys.argv[1]))
+            bootstrap(kind, extra_packages(kind, pathlib.Path(sys.argv[1])))
         run(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--dest", WHEELS,
             *REQUIREMENTS)
     except DistError as error:

@@ -66,7 +66,7 @@ def library_dependencies(binaries: list[Path], scratch: Path) -> str:
     return run("dpkg-shlibdeps", "-O", *binaries, cwd=scratch).strip().split("=", 1)[1]
 
 
-def make_deb(build: Path, output: Path, version: str, scratch: Path) -> Path:
+def make_deb(build: Path, output: Path, version: str, scratch: Path, level: int = 9) -> Path:
     tree = scratch / "deb"
     run("cmake", "--install", build, "--prefix", "/usr", "--strip", DESTDIR=str(tree))
     install_program(output, tree / "usr", "vendor-completions")
@@ -87,30 +87,53 @@ def make_deb(build: Path, output: Path, version: str, scratch: Path) -> Path:
     for folder in (tree, *filter(Path.is_dir, tree.rglob("*"))):
         folder.chmod(0o755)
     target = output / f"skiff_{version}_{architecture}.deb"
-    run("dpkg-deb", "--root-owner-group", "-Zzstd", "-z9", "--build", tree, target)
+    run("dpkg-deb", "--root-owner-group", "-Zzstd", f"-z{level}", "--build", tree, target)
     return target
+
+
+def link_program(build: Path, output: Path, kit: Path, sources: SourcePackages) -> dict[str, str]:
+    """Makes the one-file program and its notices. Returns the packages of which it has code."""
+    packages = licences.components(static_link.link(build, kit, sources))
+    for folder in (output, kit):
+        put(folder / NOTICES, licences.notices(packages, f"{kit.name}.tar.zst").encode())
+    put(output / "skiff", (kit / "skiff").read_bytes(), 0o755)
+    (kit / "skiff").unlink()
+    return packages
 
 
 def make_program(build: Path, output: Path, name: str, scratch: Path) -> list[Path]:
     """Makes the one-file program, its notices and its relink kit."""
     sources, kit = SourcePackages(scratch), scratch / f"{name}-relink"
-    kit_file = output / f"{kit.name}.tar.zst"
-    packages = licences.components(static_link.link(build, kit, sources))
-    for folder in (output, kit):
-        put(folder / NOTICES, licences.notices(packages, kit_file.name).encode())
-    put(output / "skiff", (kit / "skiff").read_bytes(), 0o755)
-    (kit / "skiff").unlink()
+    packages = link_program(build, output, kit, sources)
     shutil.copy(ROOT / "LICENSE", kit)
     licences.add_lgpl_sources(packages, sources, kit)
-    return [output / "skiff", output / NOTICES, pack(kit, kit_file)]
+    return [output / "skiff", output / NOTICES, pack(kit, output / f"{kit.name}.tar.zst")]
+
+
+def require_tools(*lists: str) -> None:
+    missing = run("sh", "tools/install_packages.sh", "--missing",
+                  *(f"tools/packages/{name}.txt" for name in lists), cwd=ROOT).strip()
+    if missing:
+        raise DistError(f"tools are missing ({missing}); run: sh tools/setup.sh dist")
+
+
+def release_name(version: str) -> str:
+    return f"skiff-{version}-linux-{platform.machine()}"
+
+
+def make_only_deb(build: Path, version: str, scratch: Path, target: Path) -> list[Path]:
+    """Makes the .deb for tests. It has no relink kit, and so must not be distributed."""
+    require_tools("dist")
+    output = scratch / "output"
+    link_program(build, output, scratch / f"{release_name(version)}-relink",
+                 SourcePackages(scratch))
+    put(target, make_deb(build, output, version, scratch, level=1).read_bytes())
+    return [target]
 
 
 def make_all(build: Path, version: str, scratch: Path) -> list[Path]:
-    missing = run("sh", "tools/install_packages.sh", "--missing", "tools/packages/dist.txt",
-                  "tools/packages/wheel.txt", cwd=ROOT).strip()
-    if missing:
-        raise DistError(f"tools are missing ({missing}); run: sh tools/setup.sh dist")
-    output, name = build / "dist", f"skiff-{version}-linux-{platform.machine()}"
+    require_tools("dist", "wheel")
+    output, name = build / "dist", release_name(version)
     made = make_program(build, output, name, scratch)
     install_program(output, scratch / name, "site-functions")
     made.append(pack(scratch / name, output / f"{name}.tar.gz"))
@@ -126,10 +149,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="the build directory")
     parser.add_argument("version")
+    parser.add_argument("--only-deb", type=Path, metavar="FILE",
+                        help="make only the .deb, with fast compression, for tests")
     arguments = parser.parse_args()
     try:
         with tempfile.TemporaryDirectory(prefix="skiff-dist-") as scratch:
-            for file in make_all(arguments.build.resolve(), arguments.version, Path(scratch)):
+            inputs = arguments.build.resolve(), arguments.version, Path(scratch)
+            only_deb = arguments.only_deb
+            for file in make_only_deb(*inputs, only_deb) if only_deb else make_all(*inputs):
                 print(f"{file.stat().st_size / 1e6:7.1f} MB  {file}")
     except DistError as error:
         sys.exit(f"dist: {error}")
