@@ -10,12 +10,12 @@ bin=$(cd "$2" && pwd)
 scratch=$(mktemp -d "$bin/.fetch.XXXXXX")
 trap 'rm -rf "$scratch"' EXIT
 
-# Succeeds if the machine has a usable program of its own. The tests need kubectl 1.27.
+# Succeeds if the machine has a usable program of its own. The tests need kubectl 1.34.
 is_on_path() {
   found=$(command -v "$1") && [ "$found" != "$bin/$1" ] || return 1
   [ "$1" = kubectl ] || return 0
   minor=$(kubectl version --client -o json | sed -n 's/.*"minor": "\([0-9]*\).*/\1/p')
-  [ "${minor:-0}" -ge 27 ]
+  [ "${minor:-0}" -ge 34 ]
 }
 
 # Unpacks the package with the sum $1 at the address $2 into the new directory $3.

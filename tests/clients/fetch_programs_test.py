@@ -53,7 +53,7 @@ class FetchPrograms(unittest.TestCase):
         self.assertEqual(list(self.installed.parent.iterdir()), [])
 
     def test_only_an_old_kubectl_on_path_is_replaced(self):
-        for minor, replaced in ("32+", False), ("20", True):
+        for minor, replaced in ("34+", False), ("32+", True):
             (self.path / "kubectl").write_text(f"#!/bin/sh\necho '  \"minor\": \"{minor}\",'\n")
             (self.path / "kubectl").chmod(0o755)
             self.fetch()
