@@ -1,8 +1,12 @@
 // How pods live: across managers, to their end, and without a trace.
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 
+#include <array>
+
+#include "absl/cleanup/cleanup.h"
 #include "runtime/host_check.h"
 #include "tests/runtime/pod_fixture.h"
 #include "tests/support/skip.h"
@@ -208,6 +212,25 @@ TEST_CASE("HeadIsSmallAndDeafToTheTerminal") {
   // Nor does a service manager find it where it finds the program that started it.
   CHECK(absl::StrContains(ReadText(absl::StrCat("/proc/", pod->head_pid, "/cgroup")),
                           machine.instance() + "/pod-1/head\n"));
+}
+
+TEST_CASE("ShimExitsAfterItsContainersWhenSystemdStopsIt") {
+  if (!IsRoot()) return;
+  Machine machine;
+  const auto pod = machine.runtime().StartPod(machine.Pod());
+  REQUIRE(pod.ok());
+  const ContainerState running = machine.Start(Machine::Shell("sleep 1000"));
+  std::array<char, 16> name{};
+  REQUIRE(prctl(PR_GET_NAME, name.data()) == 0);
+  REQUIRE(prctl(PR_SET_NAME, "systemd") == 0);
+  const absl::Cleanup restore = [&] { prctl(PR_SET_NAME, name.data()); };
+  REQUIRE(kill(static_cast<pid_t>(pod->head_pid), SIGTERM) == 0);
+  // The shim still serves the pod while a container runs.
+  CHECK(machine.Run(Machine::Shell("exit 3", "second")).exit_code == 3);
+  CHECK(machine.Get().phase == ContainerPhase::kRunning);
+  REQUIRE(kill(static_cast<pid_t>(running.pid), SIGKILL) == 0);
+  AwaitGone(pod->head_pid);
+  CHECK_FALSE(machine.runtime().State("pod-1")->alive);
 }
 
 TEST_CASE("NamesThatArePathsAreRefused") {

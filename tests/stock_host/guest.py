@@ -63,7 +63,8 @@ def eventually(subject, probe, timeout_s=90):
 class Guest:
     """A running guest. Calls block, and must come from one thread."""
 
-    def __init__(self, channel):
+    def __init__(self, channel, console_log):
+        self.console_log = console_log
         self._channel = channel
         self._lines = channel.makefile(encoding="utf-8")
         self._ids = itertools.count()
@@ -164,4 +165,4 @@ def boot(files, console_log, *, cpus=1, memory_mib=1536, tap=None):
         ], stdin=subprocess.DEVNULL, pass_fds=[theirs.fileno()]))
         stack.callback(qemu.kill)
         theirs.close()
-        yield Guest(ours)
+        yield Guest(ours, console_log)

@@ -40,14 +40,15 @@ def check_quickstart(guest):
     expect("\nDone in " in output, output)
 
 
-def assert_exec_works(cluster, name):
+def assert_exec_works(cluster, name, namespaces=("pid", "mnt", "net", "cgroup")):
     equal(cluster.attempt(name, "hostname; echo error >&2; exit 3"), (3, f"{name}\n", "error\n"),
           "the result of exec")
     equal(cluster.attempt(name, "tr a-z A-Z", stdin="input"), (0, "INPUT", ""), "exec with input")
-    for link in ("ns/pid", "ns/mnt", "ns/net", "ns/cgroup"):
+    for link in (f"ns/{kind}" for kind in namespaces):
         own, main = cluster.exec(name, f"readlink /proc/$$/{link}; readlink /proc/1/{link}").split()
         equal(own, main, f"the {link} of an exec process")
-    equal(cluster.exec(name, "cat /proc/self/cgroup"), "0::/", "the cgroup of an exec process")
+    equal(cluster.exec(name, "cat /proc/self/cgroup /proc/1/cgroup").split(), ["0::/"] * 2,
+          "the cgroups of an exec process and of the container")
 
 
 def check_exec(guest):

@@ -1,5 +1,7 @@
 """Checks of the package's systemd units: start, reboot and upgrade."""
 
+import re
+
 from clusters import SERVE, condition, container_status, pod_spec, server
 from guest import equal, eventually, expect
 from network_checks import curl, fetch
@@ -69,6 +71,8 @@ def check_reboot(guest):
         boot_id = guest.read("/proc/sys/kernel/random/boot_id")
         guest.reboot()
         expect(guest.read("/proc/sys/kernel/random/boot_id") != boot_id, "the kernel is the same")
+        console = guest.console_log.read_text(encoding="utf-8", errors="replace")
+        equal(re.findall(r"Waiting for process: .*", console), [], "what delayed the shutdown")
         eventually("a second start on the same claim",
                    lambda: curl(guest, address).split() == ["start"] * 2, 180)
         cluster.wait("bare", "restarted", lambda pod: condition(pod, "Ready") and
@@ -91,11 +95,11 @@ def check_upgrade(guest):
         expect(pid != old_pid, "the upgrade did not restart the unit")
         equal(guest.shell(f"readlink /proc/{pid}/exe"), "/usr/bin/skiff", "the running program")
         cluster.wait_for_node()
-        # The new node agent runs this pod only after it has adopted the old ones.
         equal(fetch(cluster, "client", "counter"), "start", "the page, read by a new pod")
         equal(curl(guest, address), "start", "the page, read by the host")
         equal(processes(), before, "the pods' processes")
-        assert_exec_works(cluster, "bare")
+        # Under a released shim, exec gets a cgroup namespace of its own, with the same root.
+        assert_exec_works(cluster, "bare", namespaces=("pid", "mnt", "net"))
         for pod in cluster.list("Pod", labelSelector="app!=client"):
             equal((condition(pod, "Ready"), container_status(pod)["restartCount"]), (True, 0),
                   f"the readiness and restart count of {pod['metadata']['name']}")

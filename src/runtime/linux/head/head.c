@@ -399,12 +399,38 @@ static void welcome(struct watch* listener) {
   watch(client, EPOLLIN);
 }
 
+/* Whether a process is init, or a user's instance of systemd. */
+static int is_service_manager(unsigned pid) {
+  if (pid == 1) return 1;
+  char path[32];
+  char name[16] = "";
+  snprintf(path, sizeof path, "/proc/%u/comm", pid);
+  int fd = open(path, O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return 0;
+  ssize_t size = read(fd, name, sizeof name - 1);
+  close(fd);
+  return size > 0 && strcmp(name, "systemd\n") == 0;
+}
+
+static int has_running_container(void) {
+  for (int i = 0; i < kMaxContainers; ++i) {
+    if (containers[i] != NULL && containers[i]->pid > 0) return 1;
+  }
+  return 0;
+}
+
+/* At shutdown, a service manager sends SIGTERM to every process and waits 90 seconds for those
+ * that remain. The shim then exits after its last container. It ignores SIGTERM from any other
+ * sender, so that `pkill skiff` leaves pods alone. */
 static void on_signal(struct watch* signals) {
+  static int stopping;
   struct signalfd_siginfo info;
   while (read(signals->fd, &info, sizeof info) > 0) {
+    if (info.ssi_signo == SIGTERM && is_service_manager(info.ssi_pid)) stopping = 1;
   }
   if (access("head.pid", F_OK) != 0) _exit(0);
   reap();
+  if (stopping && !has_running_container()) _exit(0);
 }
 
 static void bring_up_loopback(void) {
@@ -450,6 +476,7 @@ static void loop(int listener) {
   sigemptyset(&mask);
   sigaddset(&mask, SIGCHLD);
   sigaddset(&mask, SIGIO);
+  sigaddset(&mask, SIGTERM);
   struct watch signals = {.fd = signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK),
                           .ready = on_signal};
   struct watch orders = {.fd = listener, .ready = welcome};
