@@ -23,8 +23,8 @@ class LintTest(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         shutil.copytree(ROOT / "tools/lint", self.root / "tools/lint")
-        for name in (".clang-tidy", "ruff.toml", "mypy.ini"):
-            shutil.copy(ROOT / name, self.root)
+        for name in (".clang-tidy", "ruff.toml", "mypy.ini", "tools/unity_batches.py"):
+            shutil.copy(ROOT / name, self.root / name)
         self.write("src/old.cc", OLD)
         self.write("src/old.h", "#pragma once\nint badOldName();\n")
         self.write("tools/lint/released.txt", "".join(

@@ -8,12 +8,16 @@ import functools
 import json
 import re
 import shlex
+import sys
 import tempfile
 import threading
 from collections.abc import Iterable
 from pathlib import Path
 
 from linter import DIAGNOSTIC, ROOT, Linter, LintError, Result, result_of, run
+
+sys.path.append(str(ROOT / "tools"))
+import unity_batches
 
 PRECOMPILED = "src/api/proto/pch.h"
 INCLUDE = re.compile(rb'^\s*#\s*include "([^"]+)"', re.MULTILINE)
@@ -39,7 +43,7 @@ def preprocessor_flags(build: Path) -> list[str]:
 
 
 class ClangTidy(Linter):
-    batch_size = 16
+    batch_size = 40
 
     def __init__(self, build: Path, scratch: Path) -> None:
         super().__init__(["clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy"],
@@ -71,6 +75,18 @@ class ClangTidy(Linter):
             return path
         uses_api = any(b'.pb.h"' in file.read_bytes() for file in self.inputs(path))
         return f"{Path(path).parts[0]} {'api' if uses_api else 'plain'}"
+
+    def batches(self, paths: list[str]) -> list[list[str]]:
+        """Keeps sources whose local names clash apart, and checks a header with a source that
+        includes it."""
+        sources = [ROOT / path for path in paths if not path.endswith(".h")]
+        headers = {ROOT / path for path in paths} - set(sources)
+        result = []
+        for batch in unity_batches.batches(sources, self.batch_size) if sources else []:
+            included = {file for source in batch for file in self.inputs(str(source))} & headers
+            headers -= included
+            result.append([str(file.relative_to(ROOT)) for file in (*batch, *sorted(included))])
+        return result + super().batches([str(file.relative_to(ROOT)) for file in sorted(headers)])
 
     def language_flags(self, path: str) -> list[str]:
         if path.endswith(".c"):

@@ -88,5 +88,9 @@ class Linter:
         """Only files of one group are checked by one process."""
         return ""
 
+    def batches(self, paths: list[str]) -> list[list[str]]:
+        """Divides the files of one group among processes."""
+        return [paths[at:at + self.batch_size] for at in range(0, len(paths), self.batch_size)]
+
     def check(self, paths: list[str]) -> Result:
         return result_of(paths, run([*self.command, *paths], findings_status=1))

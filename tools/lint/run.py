@@ -83,8 +83,7 @@ def batches(linter: Linter, paths: Iterable[str]) -> Iterator[list[str]]:
     for path in paths:
         groups[linter.group(path)].append(path)
     for group in groups.values():
-        for start in range(0, len(group), linter.batch_size):
-            yield group[start:start + linter.batch_size]
+        yield from linter.batches(group)
 
 
 def lint(name: str, linter: Linter, paths: list[str], cache: Cache, jobs: int) -> int:
