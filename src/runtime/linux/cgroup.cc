@@ -164,11 +164,16 @@ bool Cgroups::MayEmptyRoot() const { return usable() && (Rootless() || getpid() 
 void Cgroups::EmptyRoot() const {
   const std::string leaf = V2("skiff-host");
   if (!MakeDirs(leaf).ok()) return;
-  // A process may fork while it is being moved.
-  for (int round = 0; round < 10 && RootIsInhabited(); ++round) {
+  // A process may fork while it is being moved. The kernel skips one that is exiting, without an
+  // error, and lists it until it has exited; so later rounds pause, for about two seconds in all.
+  constexpr int kRounds = 200;
+  constexpr int kPauseMs = 10;
+  for (int round = 0; round < kRounds && RootIsInhabited(); ++round) {
+    if (round > 0) poll(nullptr, 0, kPauseMs);
     for (const std::string& pid : Words(v2_ + "/cgroup.procs")) {
-      // A process of another PID namespace is listed as 0, which would name the writer.
-      if (pid != "0") WriteControl(leaf + "/cgroup.procs", pid).IgnoreError();
+      // A process of another PID namespace is listed as 0, and cannot be moved.
+      if (pid == "0") return;
+      WriteControl(leaf + "/cgroup.procs", pid).IgnoreError();
     }
   }
 }
