@@ -1,8 +1,10 @@
 #include "runtime/linux/missing_limits.h"
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/user_namespace.h"
+#include "runtime/linux/records.h"
 
 namespace skiff::runtime {
 namespace {
@@ -12,7 +14,8 @@ MissingFeature MissingController(const Cgroups& cgroups, const char* feature,
   if (!cgroups.usable()) {
     return {feature, "no cgroup v2 is delegated to this user", kDelegateCgroupRemedy};
   }
-  if (cgroups.RootIsInhabited() && !cgroups.MayEmptyRoot()) {
+  if (cgroups.RootIsInhabited() &&
+      absl::StrContains(ReadRecord(cgroups.V2("cgroup.controllers")), controller)) {
     return {feature, absl::StrCat("the cgroup ", cgroups.V2(""), " has processes of its own"),
             "move them into a cgroup below it before Skiff starts"};
   }
