@@ -19,6 +19,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "base/unique_fd.h"
 
 namespace skiff {
 
@@ -63,6 +64,9 @@ struct ProcessRequest {
   bool stderr = true;  // Not with a terminal, which has one output.
   bool tty = false;
   bool ends_with_input = false;  // Of an attach: once its input has ended, it is over.
+  // Of a sandbox session: a runtime in this process takes this socket and serves the session on it,
+  // so that no byte passes through the stream. A node in another process leaves it alone.
+  std::shared_ptr<UniqueFd> session_socket = nullptr;
 };
 
 // Gets the stream, or why there is none, before anything of its sink is called.
