@@ -9,10 +9,12 @@ namespace skiff {
 
 inline constexpr char kCpuLimitsFeature[] = "cpu-limits";
 inline constexpr char kMemoryLimitsFeature[] = "memory-limits";
+inline constexpr char kDiskLimitsFeature[] = "disk-limits";
 inline constexpr char kMemoryVolumesFeature[] = "memory-volumes";
 inline constexpr char kPrivilegedFeature[] = "privileged-containers";
 inline constexpr char kDeviceFilterFeature[] = "device-filter";
 inline constexpr char kUserNamespacesFeature[] = "user-namespaces";
+inline constexpr char kPodUserNamespacesFeature[] = "pod-user-namespaces";
 inline constexpr char kSubordinateIdsFeature[] = "subordinate-ids";
 inline constexpr char kPodNetworkFeature[] = "pod-network";
 inline constexpr char kEgressFeature[] = "egress";

@@ -2,12 +2,14 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -122,9 +124,10 @@ std::optional<absl::Status> SimulatedResult(const HandlerTarget& target, bool is
   return is_request && (host.empty() || target.host_network) ? result : std::nullopt;
 }
 
-// An ordinary user's host has no route to the pod network, so requests start inside the pod.
+// Requests start inside a pod that the host has no route to: one without a network, and any pod of
+// an ordinary user.
 bool MustEnterPod(const HandlerTarget& target) {
-  return target.shim_pid > 0 && Rootless() && !InUserNamespace();
+  return target.no_network || (target.shim_pid > 0 && Rootless() && !InUserNamespace());
 }
 
 absl::Status FromInsidePod(HandlerTarget target,
@@ -132,7 +135,14 @@ absl::Status FromInsidePod(HandlerTarget target,
   const std::string path = absl::StrCat("/proc/", std::exchange(target.shim_pid, 0), "/ns/net");
   const UniqueFd network(open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!network.valid()) return ErrnoStatus(errno, "enter the pod's network");
-  return RunInOwnedNetwork(network.get(), [&] { return request(target); });
+  target.no_network = false;
+  if (Rootless()) return RunInOwnedNetwork(network.get(), [&] { return request(target); });
+  const UniqueFd own(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
+  if (!own.valid() || setns(network.get(), CLONE_NEWNET) != 0) {
+    return ErrnoStatus(errno, "enter the pod's network");
+  }
+  const absl::Cleanup leave = [&own] { SKIFF_CHECK(setns(own.get(), CLONE_NEWNET) == 0); };
+  return request(target);
 }
 
 }  // namespace

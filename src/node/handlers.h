@@ -25,6 +25,7 @@ struct HandlerTarget {
   bool host_network = false;
   std::string handler;  // Which probe or hook this is, as Runtime::SimulateHandler names them.
   int64_t shim_pid = 0;
+  bool no_network = false;  // `pod_ip` is the loopback address in the pod's network namespace.
 };
 
 // Asks once. OK: success, with what is to be said of it all the same, if anything. The message of a

@@ -1,8 +1,10 @@
 #include "node/limitation_reporter.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/pod_isolation.h"
 #include "api/same.h"
 #include "api/selector.h"
 #include "api/system_objects.h"
@@ -104,10 +106,14 @@ void LimitationReporter::OnPoliciesChanged() {
   for (const std::string& uid : changed) node_.workers.Sync(uid);
 }
 
+bool LimitationReporter::IsStrict(const PodRecord& pod) const {
+  return node_.options.strict || (pod.object != nullptr && api::IsStrict(pod.object->meta()));
+}
+
 // As in Kubernetes, policies are not expected to apply to a pod that asks for the host's network.
 bool LimitationReporter::EscapesPolicies(const PodRecord& pod) const {
   return pod.object != nullptr && pod.runtime != nullptr && pod.runtime->HasShims() &&
-         !pod.object->As<corev1::Pod>().spec().host_network() && !node_.HasOwnAddress(pod);
+         !pod.object->As<corev1::Pod>().spec().host_network() && node_.HasHostAddress(pod);
 }
 
 LimitationReporter::Policies LimitationReporter::CachedPolicies(const PodRecord& pod) const {
@@ -118,7 +124,7 @@ LimitationReporter::Policies LimitationReporter::CachedPolicies(const PodRecord&
 void LimitationReporter::Admit(const std::string& uid, PodRecord& pod) {
   if (!EscapesPolicies(pod)) return Check(pod, {}, /*is_new=*/true);
   WatchPolicies();
-  if (policies_->synced() && !node_.options.strict) {
+  if (policies_->synced() && !IsStrict(pod)) {
     return Check(pod, CachedPolicies(pod), /*is_new=*/true);
   }
   // Watches of different resources are not ordered, so the cache may lack a policy that was created
@@ -133,7 +139,7 @@ void LimitationReporter::Admit(const std::string& uid, PodRecord& pod) {
         if (now == nullptr) return;
         now->awaits_admission = false;
         if (!node_.running) return;
-        if (!list.ok() && node_.options.strict && !now->state) {
+        if (!list.ok() && IsStrict(*now) && !now->state) {
           return Hold(uid, kPolicyListRetry, [this, uid](PodRecord& later) { Admit(uid, later); });
         }
         Check(*now, list.ok() ? list->items : CachedPolicies(*now), /*is_new=*/true);
@@ -174,8 +180,9 @@ void LimitationReporter::Check(PodRecord& pod, const Policies& policies, bool is
         {absl::StrCat("NetworkPolicy \"", policy->meta().name(), "\" does not isolate the pod"),
          WhyPoliciesDoNotApply(missing)});
   }
+  const bool is_essential = absl::c_any_of(requests, [](const auto& one) { return one.rejects; });
   const bool may_reject =
-      node_.options.strict && is_new && !pod.state && !typed.status().has_start_time();
+      (IsStrict(pod) || is_essential) && is_new && !pod.state && !typed.status().has_start_time();
   std::vector<std::string> messages;
   if (may_reject) messages = UnsupportedFields(typed);
   for (const UnmetRequest& request : requests) {

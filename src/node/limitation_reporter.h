@@ -1,7 +1,7 @@
 // Reports pods, Services, Ingresses and NetworkPolicies that ask for what this host cannot provide:
-// with a Warning event, a pod condition and an entry in the LimitationLog. A strict node rejects
-// such pods instead. On a host that lacks nothing, it watches nothing until a pod without its own
-// address arrives, which no NetworkPolicy can isolate.
+// with a Warning event, a pod condition and an entry in the LimitationLog. Such a pod is rejected
+// instead if it or the node is strict. On a host that lacks nothing, it watches nothing until a pod
+// without its own address arrives, which no NetworkPolicy can isolate.
 //
 // Threads: the node's event loop.
 #pragma once
@@ -37,6 +37,7 @@ class LimitationReporter {
   void OnPoliciesChanged();
   // Keeps the pod from being synced for `time`, and then calls `then`.
   void Hold(const std::string& uid, absl::Duration time, std::function<void(PodRecord&)> then);
+  bool IsStrict(const PodRecord& pod) const;
   bool EscapesPolicies(const PodRecord& pod) const;
   Policies CachedPolicies(const PodRecord& pod) const;
   void Check(PodRecord& pod, const Policies& policies, bool is_new);

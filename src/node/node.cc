@@ -262,8 +262,7 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (pod->runtime == nullptr) pod->runtime = RuntimeFor(typed);
     if (pod->ip.empty()) pod->ip = typed.status().pod_ip();
     // The previous kubelet may have died before it wrote a status, or had another address.
-    if (pod->state && (pod->ip.empty() || pod->state->alive) && pod->runtime->RunsProcesses() &&
-        !context_.HasOwnAddress(*pod)) {
+    if (pod->state && (pod->ip.empty() || pod->state->alive) && context_.HasHostAddress(*pod)) {
       pod->ip = options_.host_ip;
     }
     if (pod->runtime == nullptr && before == nullptr) {

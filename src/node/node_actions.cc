@@ -226,8 +226,10 @@ void Node::StartSandbox(const std::string& uid) {
   const PodPlaces places = PlacesOf(uid, *pod);
   const runtime::PodSpec spec = MakePodSpec(typed, places);
   runtime::Runtime* runtime = pod->runtime;
-  network::PodNetwork* network = spec.host_network ? nullptr : context_.NetworkOf(*runtime);
-  auto address = std::make_shared<std::string>(runtime->RunsProcesses() ? options_.host_ip : "");
+  network::PodNetwork* network =
+      context_.HasOwnAddress(*pod) ? context_.NetworkOf(*runtime) : nullptr;
+  auto address =
+      std::make_shared<std::string>(context_.HasHostAddress(*pod) ? options_.host_ip : "");
   ResizeMemory resize = pod->memory.resize;
   if (typed.status().qos_class() == "BestEffort") resize.given.clear();  // It cannot be resized.
   const bool makes_directories = !has_pod_directories_ && !places.volumes_dir.empty();

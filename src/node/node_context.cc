@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "api/pod_isolation.h"
 
 namespace skiff::node {
 namespace {
@@ -22,7 +23,13 @@ PodRecordPtr NodeContext::Find(const std::string& uid) const {
 }
 
 bool NodeContext::HasOwnAddress(const PodRecord& pod) const {
-  return !pod.object->As<corev1::Pod>().spec().host_network() && NetworkOf(*pod.runtime) != nullptr;
+  return !pod.object->As<corev1::Pod>().spec().host_network() &&
+         !api::HasNoNetwork(pod.object->meta()) && NetworkOf(*pod.runtime) != nullptr;
+}
+
+bool NodeContext::HasHostAddress(const PodRecord& pod) const {
+  return pod.runtime->RunsProcesses() && !api::HasNoNetwork(pod.object->meta()) &&
+         !HasOwnAddress(pod);
 }
 
 void NodeContext::RecordEvent(const PodRecord& pod, absl::string_view type,
@@ -49,14 +56,17 @@ HandlerTarget NodeContext::TargetOf(const std::string& uid, const PodRecord& pod
                                     const corev1::Container& container) const {
   const bool simulated = !pod.runtime->RunsProcesses();
   const bool host_network = pod.object->As<corev1::Pod>().spec().host_network();
+  const bool no_network = !simulated && api::HasNoNetwork(pod.object->meta());
+  const std::string address = no_network ? "127.0.0.1" : pod.ip;
   return {container,
-          simulated ? "" : pod.ip,
+          simulated ? "" : address,
           uid,
           pod.runtime,
           &loop->clock(),
           host_network,
           "",
-          pod.state ? pod.state->head_pid : 0};
+          pod.state ? pod.state->head_pid : 0,
+          no_network};
 }
 
 std::vector<SampledPod> NodeContext::PodsWithRunningContainers() const {

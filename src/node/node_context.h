@@ -90,7 +90,9 @@ struct NodeContext {
   api::ObjectPtr NodeObject() const { return node_informer.Get("/" + options.name); }
   // Null if the runtime's pods use the host's network.
   network::PodNetwork* NetworkOf(const runtime::Runtime& runtime) const;
+  // A pod with `skiff.dev/network: none` has neither address.
   bool HasOwnAddress(const PodRecord& pod) const;
+  bool HasHostAddress(const PodRecord& pod) const;
   // Records an event about the pod, or about one of its containers.
   void RecordEvent(const PodRecord& pod, absl::string_view type, absl::string_view reason,
                    const std::string& message, const std::string& container = "") const;

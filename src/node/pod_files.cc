@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "api/pod_isolation.h"
 #include "api/validation/addresses.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -155,9 +156,9 @@ std::string HostsFile(const corev1::Pod& pod, const PodPlaces& places, const std
         "fe00::1\tip6-allnodes\n"
         "fe00::2\tip6-allrouters\n";
     const std::string full = FullName(pod, places);
-    if (!places.pod_ip.empty()) {
-      absl::StrAppend(&out, places.pod_ip, "\t", full, full.empty() ? "" : "\t", HostnameOf(pod),
-                      "\n");
+    const std::string ip = api::HasNoNetwork(pod.metadata()) ? "127.0.0.1" : places.pod_ip;
+    if (!ip.empty()) {
+      absl::StrAppend(&out, ip, "\t", full, full.empty() ? "" : "\t", HostnameOf(pod), "\n");
     }
   }
   if (pod.spec().host_aliases().empty()) return out;
@@ -170,7 +171,8 @@ std::string HostsFile(const corev1::Pod& pod, const PodPlaces& places, const std
 
 std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
                        const std::string& machine) {
-  const std::string& policy = pod.spec().dns_policy();
+  const bool no_network = api::HasNoNetwork(pod.metadata());
+  const std::string policy = no_network ? "None" : pod.spec().dns_policy();
   const bool cluster = policy == "ClusterFirstWithHostNet" ||
                        (policy == "ClusterFirst" && !pod.spec().host_network());
   Dns dns;
@@ -191,6 +193,10 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
     }
     dns.searches = std::move(searches);
     dns.options = {"ndots:5"};
+  }
+  if (no_network && pod.spec().dns_config().nameservers().empty()) {
+    // Resolvers then ask localhost, and musl's waits out its timeout even if the port is closed.
+    dns.options = {"timeout:0", "attempts:1"};
   }
   AddConfig(pod.spec().dns_config(), &dns);
   if (dns.nameservers.size() > kMostNameservers) dns.nameservers.resize(kMostNameservers);

@@ -11,6 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/pod_isolation.h"
 #include "api/pod_resources.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -268,6 +269,7 @@ runtime::PodSpec MakePodSpec(const corev1::Pod& pod, const PodPlaces& places) {
   out.name_space = pod.metadata().namespace_();
   out.hostname = KernelNameOf(pod, places);
   out.host_network = pod.spec().host_network();
+  out.no_network = api::HasNoNetwork(pod.metadata());
   out.host_pid = pod.spec().host_pid();
   out.host_ipc = pod.spec().host_ipc();
   out.share_process_namespace = pod.spec().share_process_namespace();

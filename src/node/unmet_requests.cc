@@ -1,6 +1,7 @@
 #include "node/unmet_requests.h"
 
 #include "absl/strings/str_cat.h"
+#include "api/pod_isolation.h"
 
 namespace skiff::node {
 namespace {
@@ -16,6 +17,12 @@ class UnmetRequestList {
   void Add(const char* feature, const Parts&... effect) {
     const MissingFeature* cause = FindMissing(missing_, feature);
     if (cause != nullptr) requests_.push_back({absl::StrCat(effect...), *cause});
+  }
+
+  // As Add, for isolation without which the pod must not run.
+  void Require(const char* feature, const char* effect) {
+    const MissingFeature* cause = FindMissing(missing_, feature);
+    if (cause != nullptr) requests_.push_back({effect, *cause, /*rejects=*/true});
   }
 
   void AddLimits(const corev1::ResourceRequirements& resources, absl::string_view owner) {
@@ -55,6 +62,9 @@ std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Pod& pod,
   UnmetRequestList out(missing);
   // A process on the host's network binds the host's port itself.
   const bool on_host_network = spec.host_network() || out.Lacks(kPodNetworkFeature);
+  if (api::HasNoNetwork(pod.metadata())) {
+    out.Require(kUserNamespacesFeature, "the pod cannot be cut off from the network");
+  }
   out.AddLimits(spec.resources(), "the pod");
   for (const auto* list : {&spec.init_containers(), &spec.containers()}) {
     for (const corev1::Container& container : *list) {

@@ -14,6 +14,7 @@ namespace skiff::node {
 struct UnmetRequest {
   std::string effect;  // "the memory limit of container "web" is not enforced"
   MissingFeature cause;
+  bool rejects = false;  // The pod must not run without it, strict or not.
 
   // The effect, its cause and the remedy.
   std::string Message() const;

@@ -46,6 +46,7 @@ struct Mount {
   bool optional = false;             // Left out where a runtime has no place for it.
   // If set, a private file with this content is mounted instead of `source`.
   std::optional<std::string> content = std::nullopt;
+  std::string volume = "";  // The name of the pod's volume, if it is one; for messages.
 };
 
 // A device node that a container gets and may open.
@@ -63,6 +64,8 @@ struct PodSpec {
   std::string name_space;
   std::string hostname;
   bool host_network = false;
+  bool no_network = false;      // A network namespace with only loopback, in every runtime.
+  bool user_namespace = false;  // hostUsers: false
   bool host_pid = false;
   bool host_ipc = false;
   bool share_process_namespace = false;
@@ -83,6 +86,10 @@ struct ContainerSpec {
   std::vector<Mount> mounts;                             // In any order: parents are mounted first.
   Resources resources;
   bool read_only_root = false;
+  // An existing directory for everything that the container writes outside its mounts, which the
+  // caller removes; empty: the runtime's own. Only `linux/` uses it.
+  std::string scratch_dir;
+  bool unmasked_proc = false;  // procMount: Unmasked; only with a user namespace.
   bool privileged = false;
   bool allow_privilege_escalation = true;  // false sets no_new_privs; always set when uid is not 0.
   bool seccomp_unconfined = false;

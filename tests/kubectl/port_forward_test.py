@@ -38,9 +38,9 @@ class PortForward(KubectlTest):
                                                            "periodSeconds": 1}
         cls.create(echo)
 
-    def forward(self, port):
+    def forward(self, port, pod="echo"):
         """The client, and where it listens."""
-        client = subprocess.Popen(["kubectl", "port-forward", "echo", f":{port}"],
+        client = subprocess.Popen(["kubectl", "port-forward", pod, f":{port}"],
                                   env=self.environment, stdout=subprocess.PIPE,
                                   stderr=subprocess.PIPE, text=True)
         self.addCleanup(client.communicate)
@@ -54,6 +54,17 @@ class PortForward(KubectlTest):
         with concurrent.futures.ThreadPoolExecutor(2) as clients:
             back = list(clients.map(lambda data: exchange(local, data), sent))
         self.assertTrue(back == sent)
+
+    def test_a_pod_without_a_network(self):
+        closed = image.pod("closed", f"exec busybox nc -ll -p {ECHO} -e cat")
+        closed["metadata"]["annotations"] = {"skiff.dev/network": "none"}
+        closed["spec"]["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": ECHO},
+                                                             "periodSeconds": 1}
+        self.create(closed)
+        self.assertEqual(exchange(self.forward(ECHO, "closed")[1], b"hello"), b"hello")
+        kept = self.kubectl("patch", "pod", "closed", "--subresource=status", "--type=merge",
+                            "-p", '{"metadata": {"annotations": null}}', "-o", "yaml")
+        self.assertIn("skiff.dev/network: none", kept[0])
 
     def test_nobody_listens(self):
         client, local = self.forward(ECHO + 1)

@@ -86,7 +86,8 @@ class Hosts(unittest.TestCase):
         self.assertEqual(list((self.place / "home").glob("skiff-*")), [])
 
     def test_a_host_that_only_allows_user_namespaces(self):
-        self.run_as_user("Processes", "Containers", "SquashedOwners", "HostNetwork", "Program")
+        self.run_as_user("Processes", "Containers", "SquashedOwners", "HostNetwork", "Program",
+                         "NoNetwork")
 
     def test_what_the_host_lacks_is_reported(self):
         self.run_as_user("Limitations")

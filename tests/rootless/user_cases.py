@@ -47,6 +47,11 @@ def pod(name, script, container=(), **spec):
                  **dict(container)}], **spec}}
 
 
+def annotated(manifest, **annotations):
+    manifest["metadata"]["annotations"] = {f"skiff.dev/{k}": v for k, v in annotations.items()}
+    return manifest
+
+
 def program(*words):
     return subprocess.run([SKIFF, *words], capture_output=True, text=True, check=False)
 
@@ -75,6 +80,13 @@ class Case(unittest.TestCase):
     def inside(self, name, script):
         done = self.cluster.exec(name, script, timeout=PATIENCE)
         return (done.stdout + done.stderr).decode()
+
+    def rejection(self, manifest):
+        name = self.cluster.create(manifest)["metadata"]["name"]
+        eventually(lambda: self.cluster.get("pod", name)["status"]["phase"], "Failed")
+        status = self.cluster.get("pod", name)["status"]
+        self.assertEqual(status.get("reason"), "HostLimitation", status)
+        return status["message"]
 
     def warnings(self):
         events = self.cluster.list("events", fields="reason=RootlessFeatureOff")
@@ -115,6 +127,11 @@ class NoNamespaces(Case):
         check = program("check")
         self.assertRegex(check.stdout, "missing user namespaces.*\n +remedy: ")
         self.assertEqual(check.returncode, 1)
+
+    def test_a_pod_without_a_network_is_rejected(self):
+        self.open(runtime="process")
+        self.assertIn("cannot be cut off from the network",
+                      self.rejection(annotated(pod("p", "true"), network="none")))
 
     def test_a_cancelled_job_leaves_no_process(self):
         cluster = self.open(runtime="process")
@@ -288,6 +305,13 @@ class Limitations(Case):
         for cause in "memory limit", 'NetworkPolicy "deny"':
             self.assertEqual(sum(cause in status["message"] for status in rejected), 1)
 
+    def test_a_strict_pod_is_rejected_alone(self):
+        self.open()
+        limit = {"resources": {"limits": {"memory": "16Mi"}}}
+        self.assertIn("memory limit",
+                      self.rejection(annotated(pod("strict", "true", limit), strict="true")))
+        self.assertEqual(self.output("lenient", "echo ran", limit), "ran\n")
+
     def test_a_rejected_replica_is_not_replaced_at_once(self):
         cluster = self.open(strict=True)
         template = pod("web", "exec sleep 1000", {"resources": {"limits": {"cpu": "1"}}},
@@ -330,6 +354,19 @@ class HostNetwork(Case):
         self.assertRegex(said, "^web\n")
         self.assertNotIn("cluster.local", said)
         self.assertIn("Services and cluster DNS do not work", self.warnings())
+
+
+class NoNetwork(Case):
+    def test_a_container_and_a_process_have_only_loopback(self):
+        cluster = self.open()
+        ready = {"readinessProbe": {"tcpSocket": {"port": 8080}, "periodSeconds": 1}}
+        for runtime in "linux", "process":
+            cluster.create(annotated(
+                pod(runtime, "exec busybox httpd -f -p 127.0.0.1:8080", ready,
+                    runtimeClassName=runtime), network="none"))
+            cluster.wait("pod", runtime, "condition=Ready", timeout=PATIENCE)
+            self.assertFalse(cluster.get("pod", runtime)["status"].get("podIP"))
+            self.assertEqual(self.inside(runtime, "grep -c : /proc/net/dev"), "1\n")
 
 
 class PodNetwork(Case):

@@ -6,6 +6,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "api/pod_isolation.h"
+#include "api/validation/addresses.h"
 #include "api/validation/kinds.h"
 
 namespace skiff::api {
@@ -52,12 +54,47 @@ void CheckAppArmorProfile(const std::string& container, const std::string& profi
   errors->Invalid(path, profile, absl::StrCat("invalid AppArmor profile name: ", JsonOf(profile)));
 }
 
+// An empty host is the pod itself.
+bool NamesLoopback(const std::string& host) {
+  if (host.empty() || host == "localhost") return true;
+  const std::optional<IpAddress> address = IpAddress::ParseLoosely(host);
+  return address && (address->is_v4 ? address->bytes[12] == 127 : address->ToString() == "::1");
+}
+
+// `path` is the annotation's.
+void CheckNeedsNoNetwork(const corev1::PodSpec& spec, const Path& path, ErrorList* errors) {
+  const auto forbid = [&](const auto&... what) {
+    errors->Forbidden(path, absl::StrCat("a pod without a network cannot have ", what...));
+  };
+  if (spec.host_network()) forbid("hostNetwork");
+  for (const std::string& server : spec.dns_config().nameservers()) {
+    if (!NamesLoopback(server)) forbid("the name server ", server);
+  }
+  const auto check_hosts = [&](const auto& handler) {
+    for (const std::string* host : {&handler.http_get().host(), &handler.tcp_socket().host()}) {
+      if (!NamesLoopback(*host)) forbid("a probe or hook for the host ", *host);
+    }
+  };
+  ForEachContainer(spec, Path(), [&](const corev1::Container& container, const Path&) {
+    for (const corev1::ContainerPort& port : container.ports()) {
+      if (port.host_port() != 0) forbid("the host port ", port.host_port());
+    }
+    check_hosts(container.startup_probe().handler());
+    check_hosts(container.readiness_probe().handler());
+    check_hosts(container.liveness_probe().handler());
+    check_hosts(container.lifecycle().post_start());
+    check_hosts(container.lifecycle().pre_stop());
+  });
+}
+
 // Whether it stays as the pod was made with it; `what` it is, for those who try to change it.
 bool IsFixed(const std::string& key, absl::string_view* what) {
   if (absl::StartsWith(key, kAppArmor)) {
     *what = "AppArmor annotations";
   } else if (key == kMirrorAnnotation) {
     *what = "mirror pod annotation";
+  } else if (key == kPodNetworkAnnotation || key == kStrictAnnotation) {
+    *what = "an annotation that sets the pod's isolation";
   } else {
     return false;
   }
@@ -121,6 +158,12 @@ void CheckPodAnnotations(const Labels& annotations, const corev1::PodSpec& spec,
                       "must set spec.nodeName if mirror pod annotation is set");
     } else if (key == kDeletionCost && !IsDeletionCost(value)) {
       errors->Invalid(path.Key(key), value, "must be a 32bit integer");
+    } else if (key == kPodNetworkAnnotation && value != kNoNetwork) {
+      errors->Invalid(path.Key(key), value, "must be \"none\"; leave it out for the pod network");
+    } else if (key == kPodNetworkAnnotation) {
+      CheckNeedsNoNetwork(spec, path.Key(key), errors);
+    } else if (key == kStrictAnnotation && value != "true" && value != "false") {
+      errors->Invalid(path.Key(key), value, "must be \"true\" or \"false\"");
     } else if (key == kSeccomp || absl::StartsWith(key, kContainerSeccomp)) {
       CheckSeccompProfile(value, path / key, errors);
     } else if (absl::StartsWith(key, kAppArmor)) {
@@ -145,11 +188,10 @@ void CheckPodAnnotationsUpdate(const corev1::Pod& now, const corev1::Pod& old, E
     errors->Forbidden(path.Key(key), absl::StrCat("may not add ", what));
   }
   const auto cost = before.find(kDeletionCost);
-  if (cost == before.end() || IsDeletionCost(cost->second)) {
-    return CheckPodAnnotations(after, now.spec(), path, errors);
-  }
   Labels checked = after;  // What was stored under looser rules may stay.
-  checked.erase(kDeletionCost);
+  if (cost != before.end() && !IsDeletionCost(cost->second)) checked.erase(kDeletionCost);
+  checked.erase(kPodNetworkAnnotation);
+  checked.erase(kStrictAnnotation);
   CheckPodAnnotations(checked, now.spec(), path, errors);
 }
 

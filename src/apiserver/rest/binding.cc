@@ -3,6 +3,7 @@
 #include "api/conditions.h"
 #include "api/errors.h"
 #include "api/json_value.h"
+#include "api/pod_isolation.h"
 #include "apiserver/rest/planner.h"
 #include "base/status.h"
 
@@ -64,6 +65,7 @@ absl::Status Planner::Bind(client::Write&& write) {
   for (const auto& [name, value] : binding.metadata().annotations()) {
     (*bound->mutable_metadata()->mutable_annotations())[name] = value;
   }
+  api::KeepIsolationAnnotations(pod.metadata(), bound->mutable_metadata());
   for (const auto& [name, value] : binding.metadata().labels()) {
     (*bound->mutable_metadata()->mutable_labels())[name] = value;
   }

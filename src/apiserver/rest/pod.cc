@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "api/conditions.h"
+#include "api/pod_isolation.h"
 #include "api/pod_resources.h"
 #include "api/quantity.h"
 #include "api/same.h"
@@ -143,6 +144,7 @@ std::string QosClassOf(const corev1::PodSpec& spec) {
 
 // What kubelets of other versions do not know, they do not say again.
 void PreparePodStatus(const corev1::Pod& old, corev1::Pod* pod) {
+  api::KeepIsolationAnnotations(old.metadata(), pod->mutable_metadata());
   const corev1::PodStatus& before = old.status();
   corev1::PodStatus* status = pod->mutable_status();
   // v1.35 takes these only where somebody has switched them on.

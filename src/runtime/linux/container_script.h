@@ -79,6 +79,9 @@ absl::Status AddSeccompFilter(const ContainerSpec& container, uint64_t mask,
 absl::Status AddHostMounts(const ContainerSpec& container, Script* script,
                            const std::string& device_layer = "");
 
+// Hides the sockets through which the C library asks the host's daemons to resolve names.
+void MaskHostResolvers(Script* script);
+
 void AddEnvironment(const std::vector<std::pair<std::string, std::string>>& env, Script* script);
 
 // The arguments, and execve: the end of every script.

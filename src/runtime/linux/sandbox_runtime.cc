@@ -66,6 +66,7 @@ std::string FormatPod(const PodSpec& pod) {
       {"hostname", pod.hostname},
       {"shim", absl::StrCat(kShimVersion)},
       {"host_ipc", pod.host_ipc ? "1" : "0"},
+      {"no_network", pod.no_network ? "1" : "0"},
       {"host_pid", pod.host_pid ? "1" : "0"},
       {"share_pids", pod.share_process_namespace ? "1" : "0"},
       {"host_network", pod.host_network ? "1" : "0"}};
@@ -83,6 +84,7 @@ PodSpec ReadPod(const std::string& dir, const std::string& uid, int* shim_versio
     if (key == "log_dir") pod.log_dir = value;
     if (key == "hostname") pod.hostname = value;
     if (key == "host_ipc") pod.host_ipc = value == "1";
+    if (key == "no_network") pod.no_network = value == "1";
     if (key == "host_pid") pod.host_pid = value == "1";
     if (key == "share_pids") pod.share_process_namespace = value == "1";
     if (key == "host_network") pod.host_network = value == "1";
@@ -308,7 +310,7 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
 
 // Returns the PID of the new shim.
 absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::string& dir) {
-  unsigned long flags = 0;
+  unsigned long flags = pod.no_network ? CLONE_NEWNET : 0;
   if (UsesImages()) {
     if (!pod.host_network && options_.pod_network) flags |= CLONE_NEWNET;
     if (!pod.host_network) flags |= CLONE_NEWUTS;
@@ -334,7 +336,7 @@ absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::str
   const UniqueFd reader(pipe_fds[0]);
   UniqueFd writer(pipe_fds[1]);
   int code = 0;
-  if (UsesImages() || Rootless() || !launcher_.Launch(head_, words, writer)) {
+  if (UsesImages() || flags != 0 || Rootless() || !launcher_.Launch(head_, words, writer)) {
     SKIFF_ASSIGN_OR_RETURN(code,
                            RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
   }

@@ -60,6 +60,13 @@ absl::Status AddHostMounts(const ContainerSpec& container, Script* script,
   return absl::OkStatus();
 }
 
+void MaskHostResolvers(Script* script) {
+  for (const char* path : {"/run/nscd/socket", "/run/systemd/resolve/io.systemd.Resolve",
+                           "/run/avahi-daemon/socket"}) {
+    script->Step({"mask", path});
+  }
+}
+
 absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& container,
                                      const ContainerPlace& place) {
   if (container.command.empty() && container.args.empty()) {
@@ -85,6 +92,7 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
       {"trywrite", "/proc/self/oom_score_adj", absl::StrCat(container.resources.oom_score_adj)});
   JoinGroups(place, &script);
   script.Step({"slave"});
+  if (pod.no_network) MaskHostResolvers(&script);
   // An overlay costs a tenth of a copy, but it is read-only, and only root may write to /dev
   // anyway.
   const bool overlays_dev = uid != 0 && place.shim_version >= 3;

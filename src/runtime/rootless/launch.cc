@@ -37,6 +37,7 @@ absl::Status AddProcessNamespaces(const PodSpec& pod, const ContainerSpec& conta
   if (place.mapped_ids > 0) {
     ChooseNamespaces(pod, container, launch);
     launch->script.Step({"slave"});
+    if (pod.no_network) MaskHostResolvers(&launch->script);
     SKIFF_RETURN_IF_ERROR(AddHostMounts(container, &launch->script));
     if (launch->pids != Pids::kHosts) launch->script.Step({"try-proc"});
     return absl::OkStatus();
