@@ -138,6 +138,10 @@ void skiff_options_set_strict(skiff_options* options, int enabled) {
   if (options != nullptr) options->options.strict = enabled != 0;
 }
 
+void skiff_options_set_pod_max_pids(skiff_options* options, int64_t limit) {
+  if (options != nullptr) options->options.pod_max_pids = limit;
+}
+
 void skiff_options_set_lightweight_nodes(skiff_options* options, int enabled) {
   if (options != nullptr) options->options.lightweight_nodes = enabled != 0;
 }

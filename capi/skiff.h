@@ -232,6 +232,9 @@ SKIFF_API void skiff_options_set_eviction_hard(skiff_options* options, const cha
  * (skiff_host_limitations), or for a field that Skiff ignores. 0 (default): the pod runs with a
  * Warning event. Also applies to a worker. */
 SKIFF_API void skiff_options_set_strict(skiff_options* options, int enabled);
+/* The most processes and threads of one pod. 0 (default): a quarter of what the host allows.
+ * Negative: no limit. Also applies to a worker. */
+SKIFF_API void skiff_options_set_pod_max_pids(skiff_options* options, int64_t limit);
 
 /* Frees *options and sets it to NULL. NULL and *NULL are ignored. */
 SKIFF_API void skiff_options_free(skiff_options** options);

@@ -21,6 +21,7 @@ absl::StatusOr<skiff::WorkerOptions> WorkerOptionsOf(const skiff_options& given)
   out.registries = given.options.registries;
   out.devices = given.options.devices;
   out.direct_routing = given.options.direct_routing;
+  out.pod_max_pids = given.options.pod_max_pids;
   out.eviction_hard = given.options.eviction_hard;
   out.strict = given.options.strict;
   out.verbosity = given.options.verbosity;

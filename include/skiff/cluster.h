@@ -152,6 +152,10 @@ struct ClusterOptions {
   // The nodes of this process reject a pod that asks for what the host cannot provide, or for a
   // field that Skiff ignores. Otherwise the pod runs with a Warning event. See docs/hosts.md.
   bool strict = false;
+
+  // The most processes and threads of one pod. 0: a quarter of what the host allows. Negative: no
+  // limit, and none for all pods together.
+  int64_t pod_max_pids = 0;
 };
 
 // One series of a metric, for Cluster::PublishMetric.

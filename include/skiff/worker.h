@@ -52,6 +52,7 @@ struct WorkerOptions {
   bool direct_routing = false;
   std::string eviction_hard;  // As ClusterOptions::eviction_hard.
   bool strict = false;        // As ClusterOptions::strict.
+  int64_t pod_max_pids = 0;   // As ClusterOptions::pod_max_pids.
 };
 
 class SKIFF_EXPORT Worker {

@@ -1,11 +1,9 @@
 #include "base/elastic_pool.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "base/signal_mask.h"
+#include "base/thread.h"
 
 namespace skiff {
 
@@ -19,21 +17,27 @@ ElasticPool::~ElasticPool() {
 }
 
 void ElasticPool::Run(Executor::Task work) {
+  if (!TryRun(&work)) std::move(work)();
+}
+
+bool ElasticPool::TryRun(Executor::Task* work) {
   {
     MutexLock lock(&mutex_);
-    queue_.push_back(std::move(work));
-    if (queue_.size() > idle_ && threads_.size() < max_threads_) StartThread();
+    if (queue_.size() >= idle_ && threads_.size() < max_threads_) StartThread();
+    if (threads_.empty()) return false;
+    queue_.push_back(std::move(*work));
   }
   // Outside the lock: a woken thread often preempts this one, and would block on it at once.
   work_added_.NotifyOne();
+  return true;
 }
 
 void ElasticPool::StartThread() {
-  const WithoutSignals none;
-  threads_.emplace_back([this] {
-    pthread_setname_np(pthread_self(), "skiff-elastic");
+  Executor::Task loop = [this] {
     while (Executor::Task work = Take()) std::move(work)();
-  });
+  };
+  auto thread = TryStartThread("skiff-elastic", &loop);
+  if (thread.ok()) threads_.push_back(*std::move(thread));
 }
 
 Executor::Task ElasticPool::Take() {

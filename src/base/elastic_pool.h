@@ -18,7 +18,10 @@ class ElasticPool final : public WorkPool {
   explicit ElasticPool(int max_threads) : max_threads_(max_threads) {}
   // Finishes the work that was given, then joins. Every call of Run must have returned.
   ~ElasticPool() override;
+  // If the pool has no thread and cannot start one, the work runs on the calling thread.
   void Run(Executor::Task work) override;
+  // In that case returns false instead, and leaves `*work` with the caller.
+  bool TryRun(Executor::Task* work);
 
  private:
   void StartThread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -10,6 +10,7 @@ namespace skiff {
 inline constexpr char kCpuLimitsFeature[] = "cpu-limits";
 inline constexpr char kMemoryLimitsFeature[] = "memory-limits";
 inline constexpr char kDiskLimitsFeature[] = "disk-limits";
+inline constexpr char kPidLimitsFeature[] = "pid-limits";
 inline constexpr char kMemoryVolumesFeature[] = "memory-volumes";
 inline constexpr char kPrivilegedFeature[] = "privileged-containers";
 inline constexpr char kDeviceFilterFeature[] = "device-filter";

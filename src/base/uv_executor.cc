@@ -1,11 +1,9 @@
 #include "base/uv_executor.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 
-#include "base/signal_mask.h"
 #include "base/status.h"
+#include "base/thread.h"
 
 namespace skiff {
 namespace {
@@ -15,18 +13,22 @@ namespace {
 constexpr absl::Duration kClockStepCheckPeriod = absl::Seconds(5);
 constexpr absl::Duration kSmallestClockStep = absl::Seconds(1);
 
-std::thread SpawnWithoutSignals(std::string name, absl::AnyInvocable<void()> body) {
-  const WithoutSignals none;
-  return std::thread([name = std::move(name), body = std::move(body)]() mutable {
-    pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
-    body();
+std::thread SpawnWithoutSignals(const std::string& name, Executor::Task body) {
+  std::thread out;
+  WaitForResource([&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(out, TryStartThread(name, &body));
+    return absl::OkStatus();
   });
+  return out;
 }
 
 }  // namespace
 
 UvExecutor::UvExecutor(std::string name) : name_(std::move(name)), rng_(Rng::FromSystem()) {
-  SKIFF_CHECK(uv_loop_init(&loop_) == 0);
+  WaitForResource([this] {
+    const int error = uv_loop_init(&loop_);
+    return error == 0 ? absl::OkStatus() : ErrnoStatus(-error, "cannot start an event loop");
+  });
   wake_.data = this;
   again_.data = this;
   timer_.data = this;

@@ -40,6 +40,7 @@ struct DevOptions {
   std::string eviction_hard;
   bool lightweight_nodes = false;
   bool strict = false;
+  int64_t pod_max_pids = 0;
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);

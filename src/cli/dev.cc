@@ -51,6 +51,7 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.registries = options.registries;
   out.devices = options.devices;
   out.direct_routing = options.direct_routing;
+  out.pod_max_pids = options.pod_max_pids;
   out.eviction_hard = options.eviction_hard;
   out.strict = options.strict;
   out.encryption_key_file = options.encryption_key_file;

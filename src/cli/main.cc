@@ -87,13 +87,15 @@ CLI::App* AddClient(CLI::App& app, Arguments& args, const char* name, const char
 constexpr char kEvictionHelp[] = "Evict pods below these, as in memory.available<100Mi; or none";
 constexpr char kRegistriesHelp[] = "Registry mirrors, CAs and credentials, as k3s' registries.yaml";
 
-void AddMachineOptions(CLI::App* command, std::string* devices, bool* direct_routing,
-                       bool* strict) {
+void AddMachineOptions(CLI::App* command, std::string* devices, bool* direct_routing, bool* strict,
+                       int64_t* pod_max_pids) {
   command->add_option("--devices", *devices,
                       "YAML file of extended resources and their device files");
   command->add_flag("--direct-routing", *direct_routing,
                     "Do not encapsulate pod traffic to nodes on the same link");
   command->add_flag("--strict", *strict, "Reject pods that ask for what this host cannot provide");
+  command->add_option("--pod-max-pids", *pod_max_pids,
+                      "Processes and threads per pod; default: a quarter of the host's; -1: any");
 }
 
 void AddKeyFile(CLI::App* command, skiff::cli::DevOptions* options) {
@@ -138,7 +140,8 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   command->add_option("--runtime", options->runtime,
                       "linux, process or fake: for pods that name none");
   command->add_option("--registries", options->registries, kRegistriesHelp);
-  AddMachineOptions(command, &options->devices, &options->direct_routing, &options->strict);
+  AddMachineOptions(command, &options->devices, &options->direct_routing, &options->strict,
+                    &options->pod_max_pids);
   command->add_option("--scheduling-strategy", options->scheduling_strategy,
                       "spread or binpack: for pods of the default scheduler (spread)");
   command->add_option("--eviction-hard", options->eviction_hard, kEvictionHelp);
@@ -207,7 +210,8 @@ void AddWorkers(CLI::App& app, Arguments& args) {
   node->add_option("--runtime", options.runtime, "For pods that name none")
       ->check(CLI::IsMember({"linux", "process", "fake"}));
   node->add_option("--registries", options.registries, kRegistriesHelp);
-  AddMachineOptions(node, &options.devices, &options.direct_routing, &options.strict);
+  AddMachineOptions(node, &options.devices, &options.direct_routing, &options.strict,
+                    &options.pod_max_pids);
   node->add_option("--eviction-hard", options.eviction_hard, kEvictionHelp);
   node->add_option("--certificate-lifetime", options.certificate_lifetime,
                    "Of the node's certificates, which renew themselves");

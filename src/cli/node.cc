@@ -49,6 +49,7 @@ absl::StatusOr<WorkerOptions> WorkerOptionsOf(const NodeCommandOptions& given) {
   out.registries = given.registries;
   out.devices = given.devices;
   out.direct_routing = given.direct_routing;
+  out.pod_max_pids = given.pod_max_pids;
   out.eviction_hard = given.eviction_hard;
   out.strict = given.strict;
   for (const std::string& label : given.labels) {

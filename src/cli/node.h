@@ -22,6 +22,7 @@ struct NodeCommandOptions {
   std::string eviction_hard = "memory.available<100Mi,nodefs.available<100Mi,pid.available<100";
   std::string certificate_lifetime = "8760h";
   bool strict = false;
+  int64_t pod_max_pids = 0;
   bool stop_pods = false;
   bool verbose = false;
 };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/thread.h"
 #include "base/unique_fd.h"
 
 namespace skiff::cluster {
@@ -13,6 +14,7 @@ namespace {
 // Those of a control plane and of one node that runs nothing.
 constexpr int kDescriptors = 72;
 constexpr int kSimulatedDescriptors = 16;
+constexpr int kStartThreads = 16;
 
 }  // namespace
 
@@ -27,7 +29,7 @@ absl::Status CheckDescriptors(bool simulated) {
                                                      " more files, a cluster takes ", wanted,
                                                      " at its start: raise its limit (ulimit -n)"));
   }
-  return absl::OkStatus();
+  return CheckSpareResources(simulated ? 1 : kStartThreads, /*descriptors=*/0);
 }
 
 }  // namespace skiff::cluster

@@ -36,8 +36,8 @@ class Loops {
   virtual Rng NewRng() = 0;
 };
 
-// That this process may open as many files as a cluster in real time takes when it starts: loops
-// that find no descriptor end the process; in virtual time (`simulated`) it takes few.
+// Checks that this process can open the files and start the threads that a cluster takes at its
+// start, because an event loop waits for them. In virtual time (`simulated`) it takes few.
 // kResourceExhausted.
 absl::Status CheckDescriptors(bool simulated);
 

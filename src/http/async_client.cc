@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/thread.h"
 #include "base/uv_executor.h"
 #include "http/client_transfer.h"
 
@@ -24,18 +25,19 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
     const auto call = std::make_shared<Call>();
     call->request = std::move(request);
     call->handlers = std::move(handlers);
+    absl::Status ready = StoppedError();
     {
       const MutexLock lock(&mutex_);
       call->id = ++last_id_;
       calls_[call->id] = call;
-      if (!stopped_) {
+      if (!stopped_) ready = thread_ == nullptr ? StartThread() : absl::OkStatus();
+      if (ready.ok()) {
         waiting_.push_back(call);
-        if (thread_ == nullptr) StartThread();
         curl_multi_wakeup(multi_);
         return call->id;
       }
     }
-    Complete(call, StoppedError());
+    Complete(call, std::move(ready));
     return call->id;
   }
 
@@ -63,7 +65,7 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
   }
 
   void Stop() {
-    std::unique_ptr<ThreadPool> thread;  // Joins outside the lock.
+    std::unique_ptr<TaskThread> thread;  // Joins outside the lock.
     const MutexLock lock(&mutex_);
     stopped_ = true;
     cancelled_up_to_ = last_id_;
@@ -89,11 +91,19 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
 
   static absl::Status StoppedError() { return absl::CancelledError("the client has stopped"); }
 
-  void StartThread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    multi_ = NewMulti();
-    curl_multi_setopt(multi_, CURLMOPT_MAX_HOST_CONNECTIONS, long{max_connections_per_host_});
-    thread_ = std::make_unique<ThreadPool>(1);
-    thread_->Run([this] { Run(); });
+  absl::Status StartThread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    // Without its pair of wake-up descriptors, a multi handle would never notice new calls.
+    absl::Status status = CheckSpareResources(/*threads=*/0, /*descriptors=*/2);
+    if (status.ok()) {
+      multi_ = NewMulti();
+      curl_multi_setopt(multi_, CURLMOPT_MAX_HOST_CONNECTIONS, long{max_connections_per_host_});
+      Executor::Task run = [this] { Run(); };
+      auto started = TaskThread::Start(&run);
+      status = started.status();
+      if (started.ok()) thread_ = *std::move(started);
+      if (!started.ok()) curl_multi_cleanup(std::exchange(multi_, nullptr));
+    }
+    return status.ok() ? status : absl::UnavailableError(status.message());
   }
 
   void WakeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -206,7 +216,7 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
   Mutex mutex_;
   std::map<RequestId, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<Call>> waiting_ ABSL_GUARDED_BY(mutex_);
-  std::unique_ptr<ThreadPool> thread_ ABSL_GUARDED_BY(mutex_);
+  std::unique_ptr<TaskThread> thread_ ABSL_GUARDED_BY(mutex_);
   RequestId last_id_ ABSL_GUARDED_BY(mutex_) = 0;
   RequestId cancelled_up_to_ ABSL_GUARDED_BY(mutex_) = 0;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/status.h"
+#include "base/thread.h"
 
 namespace skiff::http {
 namespace {
@@ -38,18 +39,25 @@ void ResolveLater(UvExecutor* loop, const std::string& host, const std::string& 
         [done = std::move(done), all = std::move(all)]() mutable { done(0, std::move(all)); });
   }
   // A timer owns the thread, so that a loop that stops first joins it.
-  auto pool = std::make_unique<ThreadPool>(1);
-  ThreadPool* const thread = pool.get();
-  const Executor::TimerId owner = loop->PostAfter(absl::Hours(1), [pool = std::move(pool)] {});
+  const auto thread = std::make_shared<std::unique_ptr<TaskThread>>();
+  const Executor::TimerId owner = loop->PostAfter(absl::Hours(1), [thread] {});
   if (owner == 0) return;
-  thread->Run([loop, host, port, owner, done = std::move(done)]() mutable {
+  const auto shared_done = std::make_shared<decltype(done)>(std::move(done));
+  const auto finish = [loop, owner, shared_done](int failure, AddressList all) {
+    loop->Post(
+        [loop, owner, failure, done = std::move(*shared_done), all = std::move(all)]() mutable {
+          loop->Cancel(owner);
+          done(failure, std::move(all));
+        });
+  };
+  Executor::Task lookup = [host, port, finish] {
     int failure = 0;
     AddressList all = ResolveAddress(host, port, 0, &failure);
-    loop->Post([loop, owner, failure, done = std::move(done), all = std::move(all)]() mutable {
-      loop->Cancel(owner);
-      done(failure, std::move(all));
-    });
-  });
+    finish(failure, std::move(all));
+  };
+  auto started = TaskThread::Start(&lookup);
+  if (!started.ok()) return finish(EAI_AGAIN, AddressList(nullptr, freeaddrinfo));
+  *thread = *std::move(started);
 }
 
 // What libuv knows of a stream: it may use this for a while after the stream has gone.

@@ -7,6 +7,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/list_directory.h"
+#include "base/read_file.h"
 #include "base/status.h"
 
 namespace skiff::network {
@@ -29,13 +31,15 @@ absl::StatusOr<std::unique_ptr<PodLinks>> PodLinks::Open(const NodeNamespace* no
   std::filesystem::create_directories(out->lease_dir_, error);
   if (error) return ErrnoStatus(error.value(), out->lease_dir_);
   MutexLock lock(&out->mutex_);
-  for (const auto& entry : std::filesystem::directory_iterator(out->lease_dir_, error)) {
-    uint32_t number = 0;
+  absl::Status listed;
+  for (const std::string& uid : ListDirectory(out->lease_dir_, &listed)) {
     // A name with an extension is a lease that was never completed.
-    if (!entry.path().has_extension() && std::ifstream(entry.path()) >> number) {
-      out->leases_[entry.path().filename()] = number;
-    }
+    if (absl::StrContains(uid, '.')) continue;
+    // An address whose lease could not be read would be given to a second pod.
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadFileContents(out->lease_dir_ + "/" + uid));
+    if (uint32_t number = 0; absl::SimpleAtoi(text, &number)) out->leases_[uid] = number;
   }
+  SKIFF_RETURN_IF_ERROR(listed);
   return out;
 }
 
@@ -54,7 +58,9 @@ absl::StatusOr<uint32_t> PodLinks::Lease(const std::string& pod_uid) {
     const std::string temporary = path + ".new";
     if (!(std::ofstream(temporary) << number << std::flush) ||
         rename(temporary.c_str(), path.c_str()) != 0) {
-      return ErrnoStatus(errno, absl::StrCat("record the pod's address in ", path));
+      const int error = errno;
+      unlink(temporary.c_str());
+      return ErrnoStatus(error, absl::StrCat("record the pod's address in ", path));
     }
     return leases_[pod_uid] = number;
   }

@@ -35,6 +35,8 @@ absl::StatusOr<UniqueFd> Dial(const std::string& host, int port, const Deadline&
         absl::StrCat("host \"", host, "\" is no address: give an IP address or leave it out"));
   }
   UniqueFd fd(socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  // The kubelet's own failure: as kFailedPrecondition it does not count against the container.
+  if (!fd.valid()) return absl::FailedPreconditionError(ErrnoStatus(errno, "socket").message());
   const std::string where = absl::StrCat("dial tcp ", host, ":", port);
   if (connect(fd.get(), reinterpret_cast<sockaddr*>(&address), size) == 0) return fd;
   int error = errno;

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <deque>
 #include <filesystem>
 
@@ -54,7 +55,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
     inotify_.Reset(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
     // The directory tells of the file that follows this one when the log is rotated.
     const std::string dir = path_.substr(0, path_.rfind('/'));
-    if (inotify_add_watch(inotify_.get(), dir.c_str(), IN_CREATE) < 0 || !Watch()) {
+    if (inotify_add_watch(inotify_.get(), dir.c_str(), IN_CREATE | IN_MOVED_TO) < 0 || !Watch()) {
       return Finish(ErrnoStatus(errno, path_));
     }
     uv_poll_init(uv_loop_->uv_loop(), &poll_, inotify_.get());
@@ -137,9 +138,13 @@ class Follower : public std::enable_shared_from_this<Follower> {
         shown.st_ino == read.st_ino) {
       return false;
     }
-    UniqueFd next(open(path_.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!next.valid()) return false;
-    files_.push_back(std::move(next));
+    // It may have been rotated several times.
+    std::vector<UniqueFd> all = OpenLog(path_);
+    const auto known = std::find_if(all.rbegin(), all.rend(), [&](const UniqueFd& file) {
+      return fstat(file.get(), &shown) == 0 && shown.st_ino == read.st_ino;
+    });
+    if (known.base() == all.end()) return false;
+    std::move(known.base(), all.end(), std::back_inserter(files_));
     if (inotify_.valid()) Watch();
     return true;
   }
@@ -316,7 +321,7 @@ void ContainerLogs::Stream(
   });
 }
 
-// Logs that have grown too large make place for new ones.
+// Shims before version 5 do not rotate logs themselves.
 void ContainerLogs::Rotate() {
   struct Candidate {
     std::string uid;

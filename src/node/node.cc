@@ -9,9 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "api/same.h"
 #include "api/time.h"
-#include "base/elastic_pool.h"
+#include "base/list_directory.h"
 #include "base/notification.h"
 #include "base/status.h"
+#include "base/thread.h"
 #include "base/user_namespace.h"
 #include "node/local_path_deleter.h"
 #include "node/pod_refusal.h"
@@ -26,6 +27,7 @@ namespace skiff::node {
 namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
+constexpr absl::Duration kStateRetry = absl::Seconds(1);
 
 client::WatchOptions OfNode(const std::string& name) {
   client::WatchOptions options;
@@ -80,6 +82,12 @@ void Node::CancelTimers(Pod& pod) {
 
 void Node::OnHeartbeat() {
   logs_.Rotate();
+  // The notice of an exit can be lost, when the disk is full or inotify has reached a limit.
+  std::vector<std::string> live;
+  for (const auto& [uid, pod] : pods_) {
+    if (pod->state && pod->state->alive && pod->runtime->HasShims()) live.push_back(uid);
+  }
+  for (const std::string& uid : live) OnRuntimeChange(uid);
   evictor_.MeasureDisks();
   CollectImages();
 }
@@ -204,10 +212,9 @@ void Node::RetainAddresses() {
 
 // Of pods that were removed when a manager was killed.
 void Node::RemoveForgottenVolumes() {
-  std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(VolumesDir(""), error)) {
-    if (pods_.contains(entry.path().filename().string())) continue;
-    hooks_pool_.Run([dir = entry.path().string(), logger = logger_] {
+  for (const std::string& uid : ListDirectory(VolumesDir(""))) {
+    if (pods_.contains(uid)) continue;
+    hooks_pool_.Run([dir = VolumesDir(uid), logger = logger_] {
       if (const absl::Status removed = RemoveVolumes(dir); !removed.ok()) {
         logger.Error("cannot remove the volumes of a pod that is gone: %s", removed.message());
       }
@@ -337,25 +344,27 @@ void Node::Look(const std::string& uid) {
 
 void Node::CountedPool::Run(Executor::Task work) {
   ++node_->actions_;
-  WorkPool* pool = node_->shared_pool_;
-  std::shared_ptr<ThreadPool> alone;
-  if (own_threads_ > 0 && node_->uv_loop_ != nullptr) {
-    if (own_ == nullptr && elastic_) own_ = std::make_unique<ElasticPool>(own_threads_);
-    if (own_ == nullptr) own_ = std::make_unique<ThreadPool>(own_threads_);
-    pool = own_.get();
-  } else if (own_threads_ == kOneEach && node_->uv_loop_ != nullptr) {
-    alone = std::make_shared<ThreadPool>(1);
-    pool = alone.get();
-  }
-  pool->Run([node = node_, alive = node_->alive_, loop = node_->loop_, work = std::move(work),
-             alone = std::move(alone)]() mutable {
+  // A thread cannot join itself, so the loop releases it.
+  auto alone = std::make_shared<std::unique_ptr<TaskThread>>();
+  Executor::Task counted = [node = node_, alive = node_->alive_, loop = node_->loop_,
+                            work = std::move(work), alone]() mutable {
     std::move(work)();
-    // A thread cannot end itself.
     loop->Post([node, alive, alone = std::move(alone)] {
       if (!*alive) return;
       if (--node->actions_ == 0 && node->idle_) std::exchange(node->idle_, nullptr)();
     });
-  });
+  };
+  if (own_threads_ > 0 && node_->uv_loop_ != nullptr) {
+    if (own_ == nullptr) own_ = std::make_unique<ElasticPool>(own_threads_);
+    if (own_->TryRun(&counted)) return;
+  } else if (own_threads_ == kOneEach && node_->uv_loop_ != nullptr) {
+    if (auto thread = TaskThread::Start(&counted); thread.ok()) {
+      *alone = *std::move(thread);
+      return;
+    }
+  }
+  // Also when the host has no PID left: these threads exist already, and can stop the pod.
+  node_->shared_pool_->Run(std::move(counted));
 }
 
 // Carries out one step for the pod on the pool, reads its state after it, and looks what is next.
@@ -379,6 +388,16 @@ void Node::RunAction(const std::string& uid, std::function<absl::Status()> work,
       if (!*alive) return;
       const PodPtr done = Find(uid);
       if (done == nullptr) return;
+      if (!state.ok() && !absl::IsNotFound(state.status())) {
+        // An unreadable pod is not a missing one, whose containers would be started again.
+        logger_.Warning("cannot read the state of pod %s: %s", uid, state.status().message());
+        loop_->PostAfter(kStateRetry, [this, alive, uid, then, status] {
+          if (*alive && running_ && Find(uid))
+            RunAction(
+                uid, [status] { return status; }, then);
+        });
+        return;
+      }
       done->busy = false;
       const std::optional<runtime::PodState> before = std::move(done->state);
       done->state.reset();

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "api/pod_resources.h"
+#include "base/elastic_pool.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/uv_executor.h"
@@ -187,24 +188,17 @@ class Node final : public client::NodeApi, private PodWorkers {
   // The pool, for work that Stop waits for: it uses runtimes, which end after the node.
   class CountedPool final : public WorkPool {
    public:
-    // Work that waits for containers has threads of its own, so many from when there is any: it
+    // Work that waits for containers has threads of its own, at most so many while there is any: it
     // must not hold up what starts and stops pods. 0: it shares the node's; kOneEach: what takes as
     // long as its user likes holds up nobody.
     static constexpr int kOneEach = -1;
     CountedPool(Node* node, int own_threads) : node_(node), own_threads_(own_threads) {}
-    // Has at most `max_threads` threads of its own, which exist only while there is work.
-    struct Elastic {
-      int max_threads;
-    };
-    CountedPool(Node* node, Elastic limit)
-        : node_(node), own_threads_(limit.max_threads), elastic_(true) {}
     void Run(Executor::Task work) override;
 
    private:
     Node* const node_;
     const int own_threads_;
-    const bool elastic_ = false;
-    std::unique_ptr<WorkPool> own_;
+    std::unique_ptr<ElasticPool> own_;
   };
 
   Node(NodeOptions options, client::Client* client, Executor* loop, UvExecutor* uv_loop,
@@ -245,8 +239,8 @@ class Node final : public client::NodeApi, private PodWorkers {
   CountedPool probes_pool_{this, CountedPool::kOneEach};
   CountedPool hooks_pool_{this, CountedPool::kOneEach};
   // Starts of real pods wait for shims, which must not delay the store's writes on the shared pool.
-  CountedPool shim_actions_pool_{this, CountedPool::Elastic{8}};
-  CountedPool slow_actions_pool_{this, CountedPool::Elastic{std::numeric_limits<int>::max()}};
+  CountedPool shim_actions_pool_{this, /*own_threads=*/8};
+  CountedPool slow_actions_pool_{this, std::numeric_limits<int>::max()};
   CountedPool streams_pool_{this, /*own_threads=*/4};  // Streams that are being opened.
   std::unique_ptr<LocalPathDeleter> volume_deleter_;   // Null until the node has started.
   std::shared_ptr<StatsSampler> sampler_;              // Null until usage is first read.

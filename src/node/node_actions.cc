@@ -23,6 +23,7 @@ namespace skiff::node {
 namespace {
 
 constexpr absl::Duration kRetry = absl::Seconds(2);
+constexpr absl::Duration kStopRetry = absl::Seconds(1);
 constexpr absl::Duration kDeviceRetry = absl::Seconds(1);
 constexpr absl::Duration kRemoveRetry = absl::Seconds(5);
 // kubelet lets a postStart hook take as long as it likes; here it holds a thread of the pool.
@@ -107,12 +108,23 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
            absl::StrCat("Stopping container ", plan.container));
   ContainerStop& stop = pod->memory.stops[plan.container];
   runtime::Runtime* runtime = pod->runtime;
-  const auto ignore = [](const absl::Status&) {};
+  const auto retry_on_failure = [this, uid, name = plan.container](const absl::Status& status) {
+    if (!absl::IsResourceExhausted(status) && !absl::IsUnavailable(status) &&
+        !absl::IsUnknown(status)) {
+      return;
+    }
+    logger_.Warning("cannot stop container %s of pod %s: %s", name, uid, status.message());
+    auto& stops = Find(uid)->memory.stops;
+    const auto failed = stops.find(name);
+    if (failed == stops.end()) return;
+    if (!std::exchange(failed->second.killed, false)) failed->second.term_sent.reset();
+    Pause(uid, kStopRetry);
+  };
   if (plan.action == PodPlan::Action::kKillContainer) {
     stop.killed = true;
     return RunAction(
         uid, [runtime, uid, name = plan.container] { return runtime->KillContainer(uid, name); },
-        ignore);
+        retry_on_failure);
   }
   stop.term_sent = loop_->clock().Now();
   const std::string stop_signal = container == nullptr ? "" : container->lifecycle().stop_signal();
@@ -121,7 +133,7 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
       [runtime, uid, stop_signal, name = plan.container] {
         return SendStopSignal(runtime, uid, name, stop_signal);
       },
-      ignore);
+      retry_on_failure);
 }
 
 // Runs beside the pod's other actions.
@@ -191,9 +203,11 @@ void Node::Remove(const std::string& uid) {
   runtime::Runtime* runtime = Find(uid)->runtime;
   RunAction(
       uid,
-      [this, runtime, uid] {
+      [this, runtime, uid, log_dir = PlacesOf(uid, *Find(uid)).log_dir] {
         // The sandbox first: what it has mounted cannot be removed.
         absl::Status result = runtime->RemovePod(uid);
+        // The runtime removes the logs, unless its record of the pod was lost or never written.
+        if (runtime->HasShims()) result.Update(runtime::RemoveTree(log_dir));
         result.Update(RemoveVolumes(VolumesDir(uid)));
         return result;
       },

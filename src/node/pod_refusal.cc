@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/node_fit.h"
 #include "api/pod_resources.h"
+#include "node/pids_limit.h"
 #include "runtime/sysctls.h"
 
 namespace skiff::node {
@@ -82,6 +83,9 @@ std::optional<Refusal> RefusalOf(const corev1::Pod& pod) {
   if (pod.spec().has_os() && pod.spec().os().name() != "linux") {
     return Refusal{"PodOSNotSupported",
                    "Failed to admit pod as the OS field doesn't match node OS"};
+  }
+  if (const auto pids = PidsLimitOf(pod); !pids.ok() && !pod.status().has_start_time()) {
+    return Refusal{"InvalidPidsLimit", std::string(pids.status().message())};
   }
   for (const corev1::Sysctl& sysctl : pod.spec().security_context().sysctls()) {
     const absl::Status status = runtime::CheckSysctl(

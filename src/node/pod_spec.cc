@@ -15,6 +15,7 @@
 #include "api/pod_resources.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "node/pids_limit.h"
 #include "node/pod_env.h"
 #include "node/pod_files.h"
 #include "node/volumes.h"
@@ -279,6 +280,7 @@ runtime::PodSpec MakePodSpec(const corev1::Pod& pod, const PodPlaces& places) {
   }
   out.log_dir = places.log_dir;
   if (pod.spec().has_resources()) out.resources = BoundsOf(pod.spec().resources());
+  out.resources.pids = PidsLimitOf(pod).value_or(0);
   // Its share of the machine is that of all it asks for, in whatever place.
   const api::ResourceAmounts requests = api::PodRequests(pod.spec());
   const auto cpu = requests.find("cpu");

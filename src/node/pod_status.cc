@@ -173,6 +173,11 @@ corev1::ContainerStatus OneStatus(const corev1::Pod& pod, const corev1::Containe
     out.set_restart_count(state->attempt);
     FillResources(pod, container, inputs, &out);
     if (state->user) FillUser(*state->user, &out);
+    if (before != nullptr && before->container_id() == state->id) {
+      // A power cut may have emptied the runtime's record.
+      if (state->image_id.empty()) out.set_image_id(before->image_id());
+      if (!state->user && before->has_user()) *out.mutable_user() = before->user();
+    }
   } else if (before != nullptr && !before->container_id().empty()) {
     // The runtime has forgotten it; what was reported is what is known.
     out.set_container_id(before->container_id());

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/list_directory.h"
 #include "base/status.h"
 #include "node/resize.h"
 #include "node/volumes.h"
@@ -26,12 +27,10 @@ constexpr const char* kResizeDirectory = "/..resize/";
 
 std::map<std::string, std::string> ReadResizeDirectory(const std::string& dir) {
   std::map<std::string, std::string> fields;
-  std::error_code none;
   for (const std::string part : {"given/", "ended/"}) {
-    for (const auto& entry : std::filesystem::directory_iterator(dir + part, none)) {
-      const std::string content = runtime::ReadRecord(entry.path());
-      fields[part + entry.path().filename().string()] =
-          part == "given/" ? absl::Base64Escape(content) : content;
+    for (const std::string& name : ListDirectory(dir + part)) {
+      const std::string content = runtime::ReadRecord(absl::StrCat(dir, part, name));
+      fields[part + name] = part == "given/" ? absl::Base64Escape(content) : content;
     }
   }
   return fields;

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/pod_isolation.h"
+#include "node/pids_limit.h"
 
 namespace skiff::node {
 namespace {
@@ -66,6 +67,7 @@ std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Pod& pod,
     out.Require(kUserNamespacesFeature, "the pod cannot be cut off from the network");
   }
   out.AddLimits(spec.resources(), "the pod");
+  if (PidsLimitOf(pod).value_or(0) > 0) out.Add(kPidLimitsFeature, "the PID limit is not enforced");
   for (const auto* list : {&spec.init_containers(), &spec.containers()}) {
     for (const corev1::Container& container : *list) {
       const std::string owner = absl::StrCat("container \"", container.name(), "\"");

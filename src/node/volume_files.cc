@@ -12,8 +12,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/list_directory.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "runtime/file_tree.h"
 #include "runtime/rootless/id_mapping.h"
 
 namespace skiff::node {
@@ -90,8 +92,7 @@ bool IsShown(const std::string& dir, const VolumeFiles& files, std::optional<int
 
 absl::Status WriteVersion(const std::string& root, const VolumeFiles& files,
                           std::optional<int64_t> group) {
-  std::error_code ignored;
-  fs::remove_all(root, ignored);  // Of a write that was broken off.
+  SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(root));  // Of a write that was broken off.
   SKIFF_RETURN_IF_ERROR(MakeDir(root, group));
   for (const auto& [path, file] : files) {
     for (size_t slash = path.find('/'); slash != std::string::npos;
@@ -113,14 +114,16 @@ absl::Status LinkNames(const std::string& dir, const VolumeFiles& files) {
       return ErrnoStatus(errno, link);
     }
   }
+  absl::Status listed;
   std::error_code error;
-  for (const auto& entry : fs::directory_iterator(dir, error)) {
-    const std::string name = entry.path().filename();
+  for (const std::string& name : ListDirectory(dir, &listed)) {
+    const fs::path path = fs::path(dir) / name;
     // What is not a link is the mount point of a nested volume; removing it would unmount that.
-    if (absl::StartsWith(name, "..") || names.contains(name) || !entry.is_symlink(error)) continue;
-    fs::remove(entry.path(), error);
+    if (absl::StartsWith(name, "..") || names.contains(name) || !fs::is_symlink(path, error))
+      continue;
+    fs::remove(path, error);
   }
-  return absl::OkStatus();
+  return listed;
 }
 
 }  // namespace

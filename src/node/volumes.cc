@@ -17,6 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/list_directory.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
@@ -514,13 +515,13 @@ absl::Status RemoveStaging(const std::string& volumes_dir) {
   const std::string dir = StagingDir(volumes_dir);
   if (access(dir.c_str(), F_OK) != 0 && errno == ENOENT) return absl::OkStatus();
   if (Rootless()) return runtime::RemoveTree(dir);
-  std::error_code error;
-  for (const auto& entry : fs::directory_iterator(dir, error)) {
+  for (const std::string& name : ListDirectory(dir)) {
+    const std::string path = absl::StrCat(dir, "/", name);
     // Not a mount any more: EINVAL.
-    while (umount2(entry.path().c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) == 0) {
+    while (umount2(path.c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) == 0) {
     }
     if (errno != EINVAL) {
-      return ErrnoStatus(errno, absl::StrCat("unmount ", entry.path().string()));
+      return ErrnoStatus(errno, absl::StrCat("unmount ", path));
     }
   }
   return runtime::RemoveTree(dir);

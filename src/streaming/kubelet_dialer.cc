@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/thread.h"
 #include "http/parser.h"
 #include "http/tcp_stream.h"
 
@@ -110,7 +111,14 @@ KubeletDialer::ConnectionId KubeletDialer::Open(KubeletEndpoint endpoint, std::s
         [shared] { shared->on_closed(absl::UnavailableError("the server is stopping")); });
     return id;
   }
-  if (loop_ == nullptr) loop_ = std::make_unique<UvExecutor>("skiff-dial");
+  if (loop_ == nullptr) {
+    if (const absl::Status spare = CheckEventLoopCanStart(); !spare.ok()) {
+      shared->reply_on->Post(
+          [shared, spare] { shared->on_closed(absl::UnavailableError(spare.message())); });
+      return id;
+    }
+    loop_ = std::make_unique<UvExecutor>("skiff-dial");
+  }
   loop_->Post([this, loop = loop_.get(), id, endpoint = std::move(endpoint),
                head = std::move(request_head), shared] {
     connections_[id] = std::make_unique<Connection>(loop, tls_, endpoint, head, shared);

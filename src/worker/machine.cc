@@ -153,6 +153,9 @@ absl::Status Machine::OpenRuntimes(int index, const node::NodeOptions& kubelet, 
   sandbox.logger = Logger(options_.sink, kubelet.name);
   sandbox.state_dir = kubelet.state_dir + "/linux";
   sandbox.images = options_.images;
+  sandbox.pod_max_pids = options_.pod_max_pids;
+  sandbox.log_max_bytes = kubelet.log_max_bytes;
+  sandbox.log_max_files = kubelet.log_max_files;
   if (rootless_ != nullptr) {
     sandbox.user_namespace = rootless_->user_namespace();
     sandbox.pod_network = rootless_->network() != nullptr;

@@ -31,6 +31,7 @@ struct MachineOptions {
   // The address at which other machines reach this one, or 0 if the cluster is local to it.
   uint32_t underlay = 0;
   bool direct_routing = false;
+  int64_t pod_max_pids = 0;                        // As ClusterOptions::pod_max_pids.
   std::map<std::string, std::string> process_env;  // As ClusterOptions::process_env.
 
   // These outlive the machine.

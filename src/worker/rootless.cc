@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
 #include "base/ipv4.h"
+#include "base/list_directory.h"
 #include "network/host_inspection.h"
 #include "runtime/linux/records.h"
 #include "runtime/rootless/prerequisites.h"
@@ -49,13 +50,14 @@ runtime::CheckResult CheckNetworkCarriers() {
 }
 
 bool HasRunningContainers(const std::string& data_dir) {
-  std::error_code error;
-  for (const auto& node : std::filesystem::directory_iterator(data_dir + "/nodes", error)) {
-    for (const auto& pod : std::filesystem::directory_iterator(node.path() / "linux", error)) {
-      if (runtime::LivingHead(pod.path()) != 0) return true;
+  absl::Status error;
+  for (const std::string& node : ListDirectory(data_dir + "/nodes", &error)) {
+    const std::string pods = absl::StrCat(data_dir, "/nodes/", node, "/linux/");
+    for (const std::string& uid : ListDirectory(pods, &error)) {
+      if (runtime::LivingHead(pods + uid, &error) != 0) return true;
     }
   }
-  return false;
+  return !error.ok();
 }
 
 }  // namespace

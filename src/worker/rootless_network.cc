@@ -21,6 +21,7 @@
 #include "base/user_namespace.h"
 #include "runtime/file_tree.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/pod_process.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
 
@@ -182,10 +183,7 @@ void RootlessNetwork::StopCarrier() {
 
 void RootlessNetwork::Remove() {
   StopCarrier();
-  if (runtime::LivingHead(dir_) == shim_) {
-    kill(static_cast<pid_t>(shim_), SIGKILL);
-    runtime::AwaitExit(static_cast<pid_t>(shim_));
-  }
+  runtime::KillShim(dir_).IgnoreError();
   runtime::RemoveTree(dir_).IgnoreError();
 }
 

@@ -46,4 +46,5 @@ TEST(simulated_nodes_lack_nothing) {
   FAILS(SKIFF_INVALID, "cluster", skiff_host_limitations(NULL, &json, &error));
   CHECK(skiff_host_limitations_requested(NULL) == 0);
   skiff_options_set_strict(NULL, 1);
+  skiff_options_set_pod_max_pids(NULL, 100);
 }

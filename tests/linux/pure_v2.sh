@@ -3,7 +3,7 @@
 # this machine's own kernel has. boot.sh runs this script.
 test=/run/build/runtime_test
 filter=
-for file in container exec_cgroup pids pod pod_cache process rights seccomp stop; do
+for file in container exec_cgroup lost_record pids pod pod_cache process rights seccomp stop; do
   filter="$filter[#linux_${file}_test],"
 done
 "$test" -# --use-colour no "$filter"

@@ -47,6 +47,12 @@ class Delegated(Case):
 
 
 class NotDelegated(Case):
+    def test_a_pod_that_takes_all_memory_is_the_only_victim(self):
+        self.start_with_probe_and_hook()
+        hog = self.cluster.run(image.IMAGE, ["busybox", "tail", "/dev/zero"]).result(3 * PATIENCE)
+        self.assertEqual(hog.exit_code, 137)
+        self.assertEqual(self.cluster.exec("p", ["echo", "up"], timeout=PATIENCE).stdout, b"up\n")
+
     def test_exec_works_and_the_missing_limit_is_reported(self):
         self.start_with_probe_and_hook()
         self.assertTrue(self.run_hungry().succeeded)

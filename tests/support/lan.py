@@ -74,21 +74,26 @@ class Lan:
         return pod
 
 
-def remove_cgroups(data_dir):
-    """Kills what a stopped process has left running, and removes its cgroups."""
+def cgroups_of(data_dir):
+    """The top cgroup of the directory's first node, in each hierarchy."""
     digest = 0xcbf29ce484222325
     for byte in str(data_dir).encode():
         digest = (digest ^ byte) * 0x100000001b3 % 2**64
     root, name = pathlib.Path("/sys/fs/cgroup"), f"skiff/{digest % 2**32:08x}-0"
+    return [*root.glob(name), *root.glob(f"*/{name}")]
+
+
+def remove_cgroups(data_dir):
+    """Kills what a stopped process has left running, and removes its cgroups."""
 
     def removed():
-        for top in [*root.glob(name), *root.glob(f"*/{name}")]:
+        for top in cgroups_of(data_dir):
             for group, _, _ in os.walk(top, topdown=False):
                 with contextlib.suppress(OSError):
                     for pid in pathlib.Path(group, "cgroup.procs").read_text().split():
                         os.kill(int(pid), 9)
                     os.rmdir(group)
-        return not [*root.glob(name), *root.glob(f"*/{name}")]
+        return not cgroups_of(data_dir)
 
     eventually(removed)
 

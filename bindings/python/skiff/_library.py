@@ -63,6 +63,7 @@ _FUNCTIONS = {
     "skiff_options_set_disable": (None, _V, _S),
     "skiff_options_set_load_balancer_pool": (None, _V, _S),
     "skiff_options_set_strict": (None, _V, _I),
+    "skiff_options_set_pod_max_pids": (None, _V, ctypes.c_int64),
     "skiff_options_set_eviction_hard": (None, _V, _S),
     "skiff_options_set_registries": (None, _V, _S),
     "skiff_options_set_devices": (None, _V, _S),

@@ -87,6 +87,7 @@ class Cluster(Members, Embedded):
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
     lightweight_nodes: with "fake", allows up to 50,000 nodes, which record only Warning events.
     strict: rejects pods that ask for what this host cannot provide; see host_limitations.
+    pod_max_pids: processes and threads per pod; 0 is a quarter of the host's, -1 is no limit.
 
     datastore: keeps the objects in etcd; needs a data_dir.  encryption_key_file: the keys that
     encrypt Secrets at rest.  audit: the policy and the file of an audit log.
@@ -114,7 +115,8 @@ class Cluster(Members, Embedded):
                  datastore: Datastore | None = None,
                  encryption_key_file: str | os.PathLike[str] | None = None,
                  audit: Audit | None = None,
-                 lightweight_nodes: bool = False, strict: bool = False):
+                 lightweight_nodes: bool = False, strict: bool = False,
+                 pod_max_pids: int = 0):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -150,6 +152,7 @@ class Cluster(Members, Embedded):
                 lib.skiff_options_set_process_env(options, name.encode(), os.fsencode(value))
             lib.skiff_options_set_lightweight_nodes(options, int(lightweight_nodes))
             lib.skiff_options_set_strict(options, int(strict))
+            lib.skiff_options_set_pod_max_pids(options, pod_max_pids)
             set_member(options, member)
             set_server_options(options, datastore, encryption_key_file, audit)
             set_options(options, clock, seed, permute_order, controllers_off, members)

@@ -38,7 +38,7 @@ class Worker:
     create_join_token) are needed for the first join. name defaults to the host's, and node_ip to
     the address that reaches the server. runtime is "linux", "process" or "fake". verbosity sets the
     log lines on standard error, from 0 (none) to 4. registries, devices, direct_routing,
-    eviction_hard and strict are as for Cluster.
+    eviction_hard, strict and pod_max_pids are as for Cluster.
     """
 
     def __init__(self, data_dir: str | os.PathLike[str], server: str | None = None,
@@ -47,7 +47,7 @@ class Worker:
                  registries: str | os.PathLike[str] | None = None, verbosity: int = 0,
                  devices: str | os.PathLike[str] | None = None,
                  direct_routing: bool = False, eviction_hard: str | None = None,
-                 strict: bool = False) -> None:
+                 strict: bool = False, pod_max_pids: int = 0) -> None:
         pointer, error = ctypes.c_void_p(), ctypes.c_void_p()
         options = ctypes.c_void_p(lib.skiff_options_new())
         if not options.value:
@@ -66,6 +66,7 @@ class Worker:
             lib.skiff_options_set_direct_routing(options, int(direct_routing))
             lib.skiff_options_set_eviction_hard(options, text(eviction_hard))
             lib.skiff_options_set_strict(options, int(strict))
+            lib.skiff_options_set_pod_max_pids(options, pod_max_pids)
             lib.skiff_options_set_verbosity(options, number(verbosity, 32))
             code = lib.skiff_worker_open(options, ctypes.byref(pointer), ctypes.byref(error))
         finally:

@@ -173,6 +173,7 @@ absl::Status LocalNodes::OpenMachine() {
   }
   machine.underlay = worker::UnderlayAddressFor(options_.reached_at);
   machine.direct_routing = options_.direct_routing;
+  machine.pod_max_pids = options_.pod_max_pids;
   machine.process_env = options_.process_env;
   machine.client = client_;
   machine.kubelet_loop = loop_->uv();

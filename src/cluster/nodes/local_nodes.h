@@ -57,6 +57,7 @@ struct LocalNodesOptions {
   bool direct_routing = false;
   std::string eviction_hard;
   bool strict = false;
+  int64_t pod_max_pids = 0;
   node::LimitationLog* limitation_log = nullptr;  // Optional; outlives the nodes.
   std::map<std::string, std::string> process_env;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.

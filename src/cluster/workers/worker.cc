@@ -189,6 +189,7 @@ class JoinedWorker final : public Worker {
     node.registries_file = options_.registries;
     node.devices_file = options_.devices;
     node.direct_routing = options_.direct_routing;
+    node.pod_max_pids = options_.pod_max_pids;
     node.eviction_hard = options_.eviction_hard;
     node.strict = options_.strict;
     node.limitation_log = &limitations_;

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/certificate.h"
 #include "base/status.h"
+#include "base/thread.h"
 #include "http/bind.h"
 #include "network/ingress/proxy_loop.h"
 #include "network/proxy/port_holder.h"
@@ -49,6 +50,9 @@ absl::Status ReverseProxy::StartLoops() {
                                            .subject_alt_names = {"ingress.invalid"}},
                                           loop_->clock().Now()));
   for (const size_t count = ProxyLoopCount(); loops_.size() < count;) {
+    if (absl::Status spare = CheckEventLoopCanStart(); !spare.ok()) {
+      return loops_.empty() ? spare : absl::OkStatus();
+    }
     loops_.emplace_back(std::make_unique<ProxyLoop>(count, fallback))->SetRoutes(routes_);
   }
   return absl::OkStatus();

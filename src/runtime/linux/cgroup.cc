@@ -21,6 +21,7 @@
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/cgroup_mounts.h"
+#include "runtime/linux/records.h"
 
 namespace skiff::runtime {
 namespace {
@@ -303,6 +304,11 @@ absl::Status Cgroups::TryToMake(const std::string& group, const Resources& limit
   return LimitV2(group, limits, whole);
 }
 
+absl::Status Cgroups::LimitPids(const std::string& group, int64_t limit) const {
+  const std::string path = HasV2("pids") ? V2(group) : V1("pids", group);
+  return path.empty() ? absl::OkStatus() : WriteControl(path + "/pids.max", absl::StrCat(limit));
+}
+
 absl::Status Cgroups::MakeBare(const std::string& group) const {
   return usable() ? MakeDirs(V2(group)) : absl::OkStatus();
 }
@@ -367,7 +373,8 @@ std::vector<std::string> Cgroups::V1Tasks(const std::string& group) const {
     // The nearest group that exists, so that a limit of the pod applies.
     fs::path path = absl::StrCat(mount, "/", group);
     const fs::path shared = absl::StrCat(mount, "/", shared_parent_);
-    while (IsShared(options) && path != shared && access(path.c_str(), F_OK) != 0) {
+    while (IsShared(options) && path != shared && access(path.c_str(), F_OK) != 0 &&
+           errno == ENOENT) {
       path = path.parent_path();
     }
     out.push_back(path / "tasks");
@@ -448,11 +455,11 @@ void Cgroups::RemoveIfEmpty(const std::string& group) const {
   for (const std::string& path : Paths(group)) rmdir(path.c_str());
 }
 
-int64_t Cgroups::OomKills(const std::string& group) const {
+int64_t Cgroups::OomKills(const std::string& group, absl::Status* error) const {
   if (const std::string memory = V1("memory", group); !memory.empty()) {
-    return Field(ReadFile(memory + "/memory.oom_control"), "oom_kill");
+    return Field(ReadRecord(memory + "/memory.oom_control", error), "oom_kill");
   }
-  return Field(ReadFile(V2(group) + "/memory.events"), "oom_kill");
+  return Field(ReadRecord(V2(group) + "/memory.events", error), "oom_kill");
 }
 
 absl::StatusOr<Usage> Cgroups::ReadUsage(const std::string& group) const {

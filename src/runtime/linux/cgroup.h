@@ -44,6 +44,9 @@ class Cgroups {
   // OOM killer strikes inside it, everything in it goes, where the kernel can (v2).
   absl::Status Make(const std::string& group, const Resources& limits, bool whole) const;
 
+  // Sets the PID limit of an existing group. Does nothing without the pids controller.
+  absl::Status LimitPids(const std::string& group, int64_t limit) const;
+
   // What a container mounts in order to see its own groups, as programs look for them that size
   // themselves by their limits.
   struct View {
@@ -77,7 +80,7 @@ class Cgroups {
   void RemoveIfEmpty(const std::string& group) const;
 
   // How often the OOM killer struck in the group.
-  int64_t OomKills(const std::string& group) const;
+  int64_t OomKills(const std::string& group, absl::Status* error = nullptr) const;
   absl::StatusOr<Usage> ReadUsage(const std::string& group) const;
   // Returns memory use without inactive file pages, or nothing without a memory controller.
   std::optional<int64_t> WorkingSetBytes(const std::string& group) const;

@@ -19,7 +19,8 @@ namespace skiff::runtime {
 // A pod keeps its shim across upgrades of Skiff, and a shim rejects steps that it does not know.
 // The pod's record names the version; a record without one means 1. Version 2 adds the steps
 // pod-shm, image-volume, node and console, version 3 overlay-dev, and version 4 setns-after-fork.
-inline constexpr int kShimVersion = 4;
+// Version 5 reserves space for records, answers the order "records" and rotates logs.
+inline constexpr int kShimVersion = 5;
 
 // What both kinds of container need to know of their place.
 struct ContainerPlace {

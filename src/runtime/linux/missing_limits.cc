@@ -35,7 +35,8 @@ std::vector<MissingFeature> MissingLimits(const Cgroups& cgroups) {
   std::vector<MissingFeature> out;
   for (const auto& [feature, controller] :
        {std::pair<const char*, const char*>(kCpuLimitsFeature, "cpu"),
-        {kMemoryLimitsFeature, "memory"}}) {
+        {kMemoryLimitsFeature, "memory"},
+        {kPidLimitsFeature, "pids"}}) {
     if (absl::c_linear_search(available, controller)) continue;
     out.push_back(MissingController(cgroups, feature, controller));
   }

@@ -1,68 +1,84 @@
 #include "runtime/linux/records.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <memory>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/list_directory.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 
 namespace skiff::runtime {
 
+namespace {
+
+absl::Status WriteWholeRecord(const UniqueFd& fd, absl::string_view text, const std::string& path) {
+  if (!fd.valid()) return ErrnoStatus(errno, path);
+  const ssize_t written = write(fd.get(), text.data(), text.size());
+  if (written == static_cast<ssize_t>(text.size())) return absl::OkStatus();
+  return ErrnoStatus(written < 0 ? errno : ENOSPC, path);
+}
+
+// Stores errno in `*error`, unless it says that the file or its process is gone. /proc may hide
+// the processes of other users, which are never those of a pod.
+void NoteReadError(const std::string& path, absl::Status* error) {
+  const bool hidden = (errno == EACCES || errno == EPERM) && absl::StartsWith(path, "/proc/");
+  if (error == nullptr || errno == ENOENT || errno == ESRCH || errno == ENOTDIR || hidden) return;
+  error->Update(absl::UnavailableError(ErrnoStatus(errno, path).message()));
+}
+
+}  // namespace
+
 absl::Status WriteRecord(const std::string& path, absl::string_view text) {
   const std::string temporary = path + ".tmp";
   const UniqueFd fd(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!fd.valid()) return ErrnoStatus(errno, temporary);
-  if (write(fd.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size()) ||
-      rename(temporary.c_str(), path.c_str()) != 0) {
-    return ErrnoStatus(errno, path);
-  }
-  return absl::OkStatus();
+  SKIFF_RETURN_IF_ERROR(WriteWholeRecord(fd, text, temporary));
+  return rename(temporary.c_str(), path.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, path);
 }
 
 absl::Status WriteNewRecord(const std::string& path, absl::string_view text) {
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!fd.valid() && errno == EEXIST) return WriteRecord(path, text);
-  if (!fd.valid() ||
-      write(fd.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
-    return ErrnoStatus(errno, path);
-  }
-  return absl::OkStatus();
+  return WriteWholeRecord(fd, text, path);
 }
 
 // By read(2): a process may end between the opening of its file in /proc and the reading, which a
 // stream takes for an exception.
-std::string ReadRecord(const std::string& path) {
+std::string ReadRecord(const std::string& path, absl::Status* error) {
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC));
   std::string out;
   char part[8192];
-  for (ssize_t n; fd.valid() && (n = read(fd.get(), part, sizeof part)) > 0;) {
+  ssize_t n = -1;
+  while (fd.valid() && (n = read(fd.get(), part, sizeof part)) > 0) {
     out.append(part, static_cast<size_t>(n));
     // Tables in /proc are read in whole lines, up to a page at a time. A read of much less than a
     // page has reached the end.
     if (n < 1024) break;
   }
+  if (n < 0) NoteReadError(path, error);
   return out;
 }
 
-std::string ReadRecordEnd(const std::string& path, size_t most) {
+std::string ReadRecordEnd(const std::string& path, size_t most, absl::Status* error) {
   // A container may write to it, and so have a lease on it, which would hold up who opens it.
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  // The container may also have changed its mode, which must not make its state unreadable.
+  if (!fd.valid() && errno != EWOULDBLOCK && errno != EACCES) NoteReadError(path, error);
   const off_t size = fd.valid() ? lseek(fd.get(), 0, SEEK_END) : 0;
   std::string out(static_cast<size_t>(std::clamp<off_t>(size, 0, static_cast<off_t>(most))), '\0');
   const ssize_t n =
       out.empty() ? 0
                   : pread(fd.get(), out.data(), out.size(), size - static_cast<off_t>(out.size()));
+  if (n < 0) NoteReadError(path, error);
   out.resize(n > 0 ? static_cast<size_t>(n) : 0);
   return out;
 }
@@ -96,13 +112,15 @@ std::optional<ContainerUser> ParseUser(absl::string_view text) {
   return ContainerUser{numbers[0], numbers[1], {numbers.begin() + 2, numbers.end()}};
 }
 
-int64_t LivingHead(const std::string& dir) {
+int64_t LivingHead(const std::string& dir, absl::Status* error) {
   int64_t pid = 0;
   unsigned long long started = 0;
-  if (sscanf(ReadRecord(dir + "/head.pid").c_str(), "%ld %llu", &pid, &started) != 2) return 0;
-  const std::string stat = ReadRecord(absl::StrCat("/proc/", pid, "/stat"));
+  if (sscanf(ReadRecord(dir + "/head.pid", error).c_str(), "%ld %llu", &pid, &started) != 2)
+    return 0;
+  const std::string stat = ReadRecord(absl::StrCat("/proc/", pid, "/stat"), error);
   const size_t end = stat.rfind(')');
-  if (end == std::string::npos) return 0;
+  // After a reboot, another program may have the same PID and the same start time.
+  if (!absl::StrContains(stat, "(skiff-head)")) return 0;
   // Fields after the name: state is the third, the start time the twenty-second (proc(5)).
   const std::vector<std::string> fields = absl::StrSplit(stat.substr(end + 2), ' ');
   uint64_t actual = 0;
@@ -110,11 +128,10 @@ int64_t LivingHead(const std::string& dir) {
   return actual == started ? pid : 0;
 }
 
-std::map<std::string, int> LatestAttempts(const std::string& dir) {
+std::map<std::string, int> LatestAttempts(const std::string& dir, absl::Status* error) {
   std::map<std::string, int> out;
-  const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(dir.c_str()), closedir);
-  while (const dirent* entry = entries == nullptr ? nullptr : readdir(entries.get())) {
-    const std::vector<absl::string_view> parts = absl::StrSplit(entry->d_name, '.');
+  for (const std::string& name : ListDirectory(dir, error)) {
+    const std::vector<absl::string_view> parts = absl::StrSplit(name, '.');
     int attempt = 0;
     if (parts.size() != 3 || (parts[2] != "run" && parts[2] != "exit") ||
         !absl::SimpleAtoi(parts[1], &attempt)) {

@@ -18,15 +18,18 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/list_directory.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
+#include "runtime/linux/attempt_state.h"
 #include "runtime/linux/head_process.h"
 #include "runtime/linux/missing_limits.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/orphan_reaper.h"
+#include "runtime/linux/pod_process.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
 #include "runtime/rootless/launch.h"
@@ -38,7 +41,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kMaxTermination = 4096;
 // A head that is stopped, or waits for a container that does not become its program, must not hold
 // up who serves other pods.
 constexpr absl::Duration kLongestOrder = absl::Seconds(30);
@@ -75,10 +77,11 @@ std::string FormatPod(const PodSpec& pod) {
 }
 
 // What StartPod wrote down; empty fields if it is damaged.
-PodSpec ReadPod(const std::string& dir, const std::string& uid, int* shim_version = nullptr) {
+PodSpec ReadPod(const std::string& dir, const std::string& uid, int* shim_version = nullptr,
+                absl::Status* error = nullptr) {
   PodSpec pod;
   pod.uid = uid;
-  auto fields = ParseFields(ReadRecord(dir + "/pod"));
+  auto fields = ParseFields(ReadRecord(dir + "/pod", error));
   if (shim_version != nullptr && !absl::SimpleAtoi(fields["shim"], shim_version)) *shim_version = 1;
   for (const auto& [key, value] : fields) {
     if (key == "log_dir") pod.log_dir = value;
@@ -92,8 +95,6 @@ PodSpec ReadPod(const std::string& dir, const std::string& uid, int* shim_versio
   }
   return pod;
 }
-
-absl::Time FromNanos(int64_t nanos) { return absl::FromUnixNanos(nanos); }
 
 absl::Time HeadStartTime(const std::string& dir) {
   struct stat record;
@@ -111,22 +112,6 @@ std::string PidsWord(Pids pids, const std::string& target) {
 std::string KillFileOf(const Launch& launch, const ContainerPlace& place) {
   if (launch.pids == Pids::kOwn) return "";
   return place.group.empty() ? "-" : place.group + "/cgroup.kill";
-}
-
-// The end of a container's log, whose lines begin with a time, a stream and a tag: as much as
-// kubelets take for a message.
-std::string LastSaid(const std::string& log) {
-  constexpr size_t kMostBytes = 2048;
-  constexpr size_t kMostLines = 80;
-  if (log.empty()) return "";
-  const std::string end = ReadRecordEnd(log, 8 * kMostBytes);
-  const std::vector<absl::string_view> lines = absl::StrSplit(end, '\n', absl::SkipEmpty());
-  std::string out;
-  for (size_t i = lines.size() - std::min(lines.size(), kMostLines); i < lines.size(); ++i) {
-    const std::vector<absl::string_view> parts = absl::StrSplit(lines[i], absl::MaxSplits(' ', 3));
-    if (parts.size() == 4) absl::StrAppend(&out, parts[3], parts[2] == "F" ? "\n" : "");
-  }
-  return out.substr(out.size() - std::min(out.size(), kMostBytes));
 }
 
 // A program would see each only up to there.
@@ -155,7 +140,11 @@ absl::Status RestrictDevices(const DeviceFilter& usual, const ContainerSpec& con
 }  // namespace
 
 SandboxRuntime::SandboxRuntime(SandboxOptions options, Cgroups cgroups)
-    : options_(std::move(options)), cgroups_(std::move(cgroups)) {}
+    : options_(std::move(options)),
+      cgroups_(std::move(cgroups)),
+      pid_limits_(ChoosePidLimits(options_.pod_max_pids, HostPidCapacity())),
+      discarded_(std::make_shared<DiscardedFiles>(options_.state_dir + "/.discarded", options_.pool,
+                                                  options_.loop, options_.logger)) {}
 
 absl::StatusOr<std::unique_ptr<SandboxRuntime>> SandboxRuntime::Open(SandboxOptions options) {
   if (Rootless()) options.process_env.merge(InheritedEnvironment());
@@ -172,15 +161,17 @@ absl::Status SandboxRuntime::Init() {
   for (const std::string& loss : cgroups_.Prepare()) options_.logger.Warning("%s", loss);
   if (options_.images == nullptr) cgroups_.ShareAccountingGroups("skiff/" + options_.instance);
   SKIFF_ASSIGN_OR_RETURN(head_, LoadHead());
-  watching_ =
-      std::make_unique<Watching>(options_.loop, [this](const std::string& uid) { Tell(uid); });
+  watching_ = std::make_unique<Watching>(options_.loop, options_.logger,
+                                         [this](const std::string& uid) { Tell(uid); });
   streams_ = std::make_unique<DescriptorStreams>(options_.loop);
-  DeleteLeftovers();
+  discarded_->DeleteLeftovers();
   SKIFF_ASSIGN_OR_RETURN(const std::vector<PodState> pods, List());
   for (const PodState& pod : pods) {
     Track(pod.uid, pod.head_pid, pod.started_at);
     // The PID may have passed to another process before its pidfd was opened.
-    if (pod.alive && LivingHead(Dir(pod.uid)) == 0) Track(pod.uid, 0, pod.started_at);
+    absl::Status error;
+    if (pod.alive && LivingHead(Dir(pod.uid), &error) == 0) Track(pod.uid, 0, pod.started_at);
+    SKIFF_RETURN_IF_ERROR(error);
     // A head that was killed takes its containers along, except what shares the host's pids.
     if (!pod.alive) SKIFF_RETURN_IF_ERROR(cgroups_.Kill(Group(pod.uid)));
   }
@@ -213,11 +204,7 @@ int SandboxRuntime::ShimVersionOf(const std::string& pod_uid) const {
 SandboxRuntime::~SandboxRuntime() {
   streams_.reset();
   watching_.reset();
-  {
-    MutexLock lock(&mutex_);
-    deleted_.Await(&mutex_, [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return deleting_ == 0; });
-  }
-  rmdir(DiscardDir().c_str());
+  discarded_->Close();
   cgroups_.RemoveIfEmpty(absl::StrCat("skiff/", options_.instance));
   cgroups_.RemoveIfEmpty("skiff");
 }
@@ -240,8 +227,6 @@ std::string SandboxRuntime::Dir(const std::string& pod_uid) const {
   return absl::StrCat(options_.state_dir, "/", pod_uid);
 }
 
-std::string SandboxRuntime::DiscardDir() const { return options_.state_dir + "/.discarded"; }
-
 std::string SandboxRuntime::Group(const std::string& pod_uid, const std::string& leaf) const {
   return absl::StrCat("skiff/", options_.instance, "/", pod_uid, leaf.empty() ? "" : "/", leaf);
 }
@@ -261,23 +246,23 @@ std::shared_ptr<PodCache> SandboxRuntime::CacheOf(const std::string& pod_uid) co
   return it == caches_.end() ? nullptr : it->second;
 }
 
-int64_t SandboxRuntime::LivingShim(const std::string& pod_uid) const {
+int64_t SandboxRuntime::LivingShim(const std::string& pod_uid, absl::Status* error) const {
   const std::shared_ptr<PodCache> cache = CacheOf(pod_uid);
   const std::optional<int64_t> known = cache == nullptr ? std::nullopt : cache->LivingShim();
-  return known.has_value() ? *known : LivingHead(Dir(pod_uid));
+  return known.has_value() ? *known : LivingHead(Dir(pod_uid), error);
 }
 
 absl::StatusOr<std::vector<PodState>> SandboxRuntime::List() {
   std::vector<PodState> out;
-  std::error_code error;
-  for (const auto& entry : fs::directory_iterator(options_.state_dir, error)) {
-    if (entry.path() == DiscardDir()) continue;
-    auto pod = State(entry.path().filename());
+  absl::Status error;
+  for (const std::string& uid : ListDirectory(options_.state_dir, &error)) {
+    if (Dir(uid) == discarded_->dir()) continue;
+    auto pod = State(uid);
     if (absl::IsNotFound(pod.status())) continue;  // Removed since.
     SKIFF_RETURN_IF_ERROR(pod.status());
     out.push_back(*std::move(pod));
   }
-  if (error) return ErrnoStatus(error.value(), options_.state_dir);
+  SKIFF_RETURN_IF_ERROR(error);
   return out;
 }
 
@@ -288,7 +273,9 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
   }
   const std::string dir = Dir(pod.uid);
   // Not from the cache: a shim outlives the renaming of its directory, but cannot be reached then.
-  if (LivingHead(dir) != 0) return State(pod.uid);
+  absl::Status error;
+  if (LivingHead(dir, &error) != 0) return State(pod.uid);
+  SKIFF_RETURN_IF_ERROR(error);
   if (CacheOf(pod.uid) != nullptr || access(dir.c_str(), F_OK) == 0 ||
       access(cgroups_.V2(Group(pod.uid)).c_str(), F_OK) == 0) {
     SKIFF_RETURN_IF_ERROR(RemoveSandbox(pod.uid, /*with_logs=*/false));  // What a dead one left.
@@ -296,7 +283,12 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
   SKIFF_RETURN_IF_ERROR(MakeDirs(dir));
   SKIFF_RETURN_IF_ERROR(MakeDirs(pod.log_dir));
   SKIFF_RETURN_IF_ERROR(WriteRecord(dir + "/pod", FormatPod(pod)));
-  SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod.uid), pod.resources, /*whole=*/false));
+  Resources limits = pod.resources;
+  limits.pids = pid_limits_.ForPod(limits.pids);
+  SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod.uid), limits, /*whole=*/false));
+  if (pid_limits_.all_pods > 0) {
+    SKIFF_RETURN_IF_ERROR(cgroups_.LimitPids("skiff/" + options_.instance, pid_limits_.all_pods));
+  }
   SKIFF_RETURN_IF_ERROR(cgroups_.MakeBare(Group(pod.uid, "head")));
   const absl::StatusOr<int64_t> head_pid = Spawn(pod, dir);
   if (!head_pid.ok()) {
@@ -354,16 +346,17 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartContainer(const std::string&
   SKIFF_RETURN_IF_ERROR(CheckName("pod uid", pod_uid));
   SKIFF_RETURN_IF_ERROR(CheckName("container name", container.name));
   const std::string dir = Dir(pod_uid);
-  if (LivingHead(dir) == 0) {
-    return absl::NotFoundError(absl::StrCat("pod ", pod_uid, " has no living sandbox"));
-  }
-  const auto attempts = LatestAttempts(dir);
+  absl::Status error;
+  const bool alive = LivingHead(dir, &error) != 0;
+  const auto attempts = LatestAttempts(dir, &error);
+  int shim_version = 0;
+  const PodSpec pod = ReadPod(dir, pod_uid, &shim_version, &error);
+  SKIFF_RETURN_IF_ERROR(error);
+  if (!alive) return absl::NotFoundError(absl::StrCat("pod ", pod_uid, " has no living sandbox"));
   if (const auto it = attempts.find(container.name);
       it != attempts.end() && it->second >= container.attempt) {
     return ReadContainer(pod_uid, container.name, it->second, /*pod_alive=*/true);
   }
-  int shim_version = 0;
-  const PodSpec pod = ReadPod(dir, pod_uid, &shim_version);
   auto started = StartAttempt(pod, shim_version, container);
   if (!started.ok()) {
     // Nothing of the try stays, so that it may be made again; or only that it was the last.
@@ -401,25 +394,23 @@ void SandboxRuntime::ForgetAttempts(const PodSpec& pod, const std::string& name,
   const std::string dir = Dir(pod.uid);
   std::vector<fs::path> old;
   std::set<int> attempts;
-  std::error_code error;
-  for (const auto& entry : fs::directory_iterator(dir, error)) {
-    const std::string file = entry.path().filename();
+  for (const std::string& file : ListDirectory(dir)) {
     const std::vector<std::string> parts = absl::StrSplit(file, '.');
     int attempt = 0;
     if (parts.size() < 2 || parts[0] != name || !absl::SimpleAtoi(parts[1], &attempt)) continue;
     if (attempt >= before) continue;
-    old.push_back(entry.path());
+    old.push_back(fs::path(dir) / file);
     attempts.insert(attempt);
   }
   for (const int attempt : attempts) {
     cgroups_.Remove(Group(pod.uid, absl::StrCat(name, ".", attempt))).IgnoreError();
   }
   for (const fs::path& path : old) RemoveTree(path).IgnoreError();
-  for (const auto& entry : fs::directory_iterator(absl::StrCat(pod.log_dir, "/", name), error)) {
+  const fs::path logs = fs::path(pod.log_dir) / name;
+  for (const std::string& file : ListDirectory(logs)) {
     int attempt = 0;
-    const std::vector<std::string> parts = absl::StrSplit(entry.path().filename().string(), '.');
-    if (absl::SimpleAtoi(parts[0], &attempt) && attempt < before - 1) {
-      fs::remove(entry.path(), error);
+    if (absl::SimpleAtoi(file.substr(0, file.find('.')), &attempt) && attempt < before - 1) {
+      unlink((logs / file).c_str());
     }
   }
 }
@@ -486,95 +477,63 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
                  absl::StrCat(launch.namespaces), PidsWord(launch.pids, container.target),
                  KillFileOf(launch, place), place.group,
                  absl::StrCat(container.tty ? "t" : "", container.stdin ? "i" : "",
-                              container.stdin_once ? "o" : "")},
+                              container.stdin_once ? "o" : ""),
+                 absl::StrCat(options_.log_max_bytes, " ", options_.log_max_files)},
                 kLongestOrder));
+  if (absl::StartsWith(answer, "busy ")) return absl::ResourceExhaustedError(answer.substr(5));
   if (!absl::StartsWith(answer, "ok ")) {
     return absl::FailedPreconditionError(answer.substr(std::min<size_t>(4, answer.size())));
   }
-  return ReadContainer(pod_uid, container.name, container.attempt, /*pod_alive=*/true);
+  // An error here would make the caller kill a container that has started.
+  return ReadContainer(pod_uid, container.name, container.attempt, /*pod_alive=*/true)
+      .value_or(ContainerState{container.name, container.attempt});
 }
 
 bool SandboxRuntime::IsRunning(const std::string& pod_uid, const std::string& container) const {
   const auto attempts = LatestAttempts(Dir(pod_uid));
   const auto it = attempts.find(container);
-  return it != attempts.end() &&
-         ReadContainer(pod_uid, container, it->second, /*pod_alive=*/true).phase ==
-             ContainerPhase::kRunning;
+  if (it == attempts.end()) return false;
+  const auto state = ReadContainer(pod_uid, container, it->second, /*pod_alive=*/true);
+  return state.ok() && state->phase == ContainerPhase::kRunning;
 }
 
-ContainerState SandboxRuntime::ReadContainer(const std::string& pod_uid, const std::string& name,
-                                             int attempt, bool pod_alive) const {
+absl::StatusOr<ContainerState> SandboxRuntime::ReadContainer(const std::string& pod_uid,
+                                                             const std::string& name, int attempt,
+                                                             bool pod_alive) const {
   const std::shared_ptr<PodCache> cache = CacheOf(pod_uid);
   if (auto known = cache == nullptr ? std::nullopt : cache->FindExit(name, attempt)) {
     return *std::move(known);
   }
-  const std::string dir = Dir(pod_uid);
-  const std::string leaf = absl::StrCat(name, ".", attempt);
-  const std::string base = absl::StrCat(dir, "/", leaf);
-  ContainerState state;
-  state.name = name;
-  state.attempt = attempt;
-  const std::vector<std::string> image = absl::StrSplit(ReadRecord(base + "/image"), '\n');
-  state.image_id = image[0];
-  if (image.size() > 1) state.image = image[1];
-  if (image.size() > 2) state.user = ParseUser(image[2]);
+  const AttemptLocation location{Dir(pod_uid), name, attempt,
+                                 Group(pod_uid, absl::StrCat(name, ".", attempt))};
+  SKIFF_ASSIGN_OR_RETURN(AttemptState read, ReadAttempt(location, cgroups_, pod_alive));
   // Digits, as of other runtimes, but the same ones whoever asks: 64 without "sha256:".
-  state.id = absl::StrCat(this->name(), "://",
-                          DigestOf(absl::StrCat(pod_uid, "/", name, "/", attempt)).substr(7));
-  int64_t nanos = 0;
-  const bool has_run_record =
-      sscanf(ReadRecord(base + ".run").c_str(), "%ld %ld", &state.pid, &nanos) == 2;
-  if (has_run_record) {
-    state.started_at = FromNanos(nanos);
-    state.phase = ContainerPhase::kRunning;
-  }
-  const std::string exit = ReadRecord(base + ".exit");
-  const bool has_exit_record =
-      sscanf(exit.c_str(), "%d %d %ld", &state.exit_code, &state.signal, &nanos) == 3;
-  if (has_exit_record) {
-    state.phase = ContainerPhase::kExited;
-    state.finished_at = FromNanos(nanos);
-  } else if (!pod_alive && state.phase == ContainerPhase::kRunning) {
-    // Its head was killed, and took it along without being able to say so.
-    state.phase = ContainerPhase::kExited;
-    state.exit_code = 137;
-    state.signal = SIGKILL;
-    state.finished_at = state.started_at;
-  }
-  if (state.phase != ContainerPhase::kExited) return state;
-  state.pid = 0;
-  if (const std::string failure = ReadRecord(base + "/failure"); !failure.empty()) {
-    state.reason = "StartError";
-    state.message = failure;
-    state.started_at = state.finished_at;
-    return state;
-  }
-  state.oom_killed = state.exit_code == 137 && cgroups_.OomKills(Group(pod_uid, leaf)) > 0;
-  state.reason = state.oom_killed ? "OOMKilled" : state.exit_code == 0 ? "Completed" : "Error";
-  state.message = ReadRecordEnd(base + "/termination", kMaxTermination);
-  if (state.message.empty() && state.exit_code != 0) {
-    state.message = LastSaid(ReadRecord(base + "/log"));
-  }
-  // A record reads as empty when no file descriptor is available.
-  const bool is_complete = has_exit_record && has_run_record && image.size() > 1;
-  if (cache != nullptr && is_complete) cache->AddExit(state);
-  return state;
+  read.state.id = absl::StrCat(this->name(), "://",
+                               DigestOf(absl::StrCat(pod_uid, "/", name, "/", attempt)).substr(7));
+  if (cache != nullptr && read.is_final) cache->AddExit(read.state);
+  return std::move(read.state);
 }
 
 absl::StatusOr<PodState> SandboxRuntime::State(const std::string& pod_uid) {
   const std::string dir = Dir(pod_uid);
   struct stat info;
   if (stat(dir.c_str(), &info) != 0) {
+    if (errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG)
+      return ErrnoStatus(errno, dir);
     return absl::NotFoundError(absl::StrCat("pod ", pod_uid, " is not on this node"));
   }
   PodState state;
   state.uid = pod_uid;
-  state.head_pid = LivingShim(pod_uid);
+  absl::Status error;
+  state.head_pid = LivingShim(pod_uid, &error);
   state.alive = state.head_pid != 0;
   const std::shared_ptr<PodCache> cache = CacheOf(pod_uid);
   state.started_at = cache != nullptr ? cache->started_at() : HeadStartTime(dir);
-  for (const auto& [name, attempt] : LatestAttempts(dir)) {
-    state.containers.push_back(ReadContainer(pod_uid, name, attempt, state.alive));
+  const auto attempts = LatestAttempts(dir, &error);
+  SKIFF_RETURN_IF_ERROR(error);
+  for (const auto& [name, attempt] : attempts) {
+    SKIFF_ASSIGN_OR_RETURN(state.containers.emplace_back(),
+                           ReadContainer(pod_uid, name, attempt, state.alive));
   }
   return state;
 }
@@ -584,8 +543,11 @@ absl::Status SandboxRuntime::SignalContainer(const std::string& pod_uid,
   SKIFF_ASSIGN_OR_RETURN(const PodState pod, State(pod_uid));
   for (const ContainerState& state : pod.containers) {
     if (state.name != container || state.phase != ContainerPhase::kRunning) continue;
-    if (kill(static_cast<pid_t>(state.pid), signal) == 0) return absl::OkStatus();
-    return ErrnoStatus(errno, absl::StrCat("signal container ", container));
+    const std::string group = Group(pod_uid, absl::StrCat(container, ".", state.attempt));
+    SKIFF_ASSIGN_OR_RETURN(
+        const PodProcess process,
+        PodProcess::OfContainer(state.pid, Dir(pod_uid), cgroups_.usable() ? group : ""));
+    return process.Signal(signal);
   }
   return absl::NotFoundError(absl::StrCat("container ", container, " is not running"));
 }
@@ -605,11 +567,13 @@ std::optional<int> SandboxRuntime::ImageStopSignal(const std::string& pod_uid,
 
 absl::Status SandboxRuntime::KillContainer(const std::string& pod_uid,
                                            const std::string& container) {
-  const auto attempts = LatestAttempts(Dir(pod_uid));
+  absl::Status error;
+  const auto attempts = LatestAttempts(Dir(pod_uid), &error);
   const auto it = attempts.find(container);
-  if (it == attempts.end()) return absl::OkStatus();
+  if (it == attempts.end()) return error;
   if (!cgroups_.usable()) {
-    SignalContainer(pod_uid, container, SIGKILL).IgnoreError();  // The shim kills the rest.
+    error = SignalContainer(pod_uid, container, SIGKILL);  // The shim kills the rest.
+    return absl::IsNotFound(error) ? absl::OkStatus() : error;
   }
   return cgroups_.Kill(Group(pod_uid, absl::StrCat(container, ".", it->second)));
 }
@@ -621,7 +585,9 @@ absl::Status SandboxRuntime::ResizeContainer(const std::string& pod_uid,
     return absl::NotFoundError(absl::StrCat("container ", container, " is not running"));
   }
   if (!cgroups_.usable()) return absl::OkStatus();
-  const int attempt = LatestAttempts(Dir(pod_uid)).at(container);
+  absl::Status error;
+  const int attempt = LatestAttempts(Dir(pod_uid), &error)[container];
+  SKIFF_RETURN_IF_ERROR(error);
   const std::string group = Group(pod_uid, absl::StrCat(container, ".", attempt));
   SKIFF_ASSIGN_OR_RETURN(const Usage usage, cgroups_.ReadUsage(group));
   // The kernel would kill it.
@@ -667,74 +633,35 @@ absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
   const std::string dir = Dir(pod_uid);
   if (const std::shared_ptr<PodCache> cache = CacheOf(pod_uid)) cache->MarkStopped();
   // What containers wrote beside their volumes goes; the records of how they ended stay.
-  std::error_code error;
-  for (const auto& entry : fs::directory_iterator(dir, error)) {
-    if (!entry.is_directory(error)) continue;
+  absl::Status error;
+  for (const auto& [name, attempt] : LatestAttempts(dir, &error)) {
+    const std::string base = absl::StrCat(dir, "/", name, ".", attempt);
     if (options_.images == nullptr) {
       // Most programs leave their work directory empty.
-      const std::string work = entry.path() / "work";
-      if (rmdir(work.c_str()) != 0) SKIFF_RETURN_IF_ERROR(Discard(work));
+      const std::string work = base + "/work";
+      if (rmdir(work.c_str()) != 0) SKIFF_RETURN_IF_ERROR(discarded_->Add(work));
       continue;
     }
-    SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "upper"));
-    SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "work"));
-    SKIFF_RETURN_IF_ERROR(Discard(entry.path() / "volumes"));
+    SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/upper"));
+    SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/work"));
+    SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/volumes"));
+  }
+  return error;
+}
+
+// The shim kills the process group of a container whose first process has exited.
+absl::Status SandboxRuntime::KillContainersOfShim(const std::string& pod_uid) {
+  const absl::StatusOr<PodState> pod = State(pod_uid);
+  if (!pod.ok()) return absl::IsNotFound(pod.status()) ? absl::OkStatus() : pod.status();
+  for (const ContainerState& container : pod->containers) {
+    if (container.phase != ContainerPhase::kRunning) continue;
+    const auto process = PodProcess::OfContainer(container.pid, Dir(pod_uid), /*group=*/"");
+    if (absl::IsNotFound(process.status())) continue;
+    SKIFF_RETURN_IF_ERROR(process.ok() ? process->Kill() : process.status());
+    // The shim has handled the exit when it answers.
+    OrderHead(Dir(pod_uid), {"records", container.name, "0"}, absl::Seconds(2)).IgnoreError();
   }
   return absl::OkStatus();
-}
-
-// Out of the way at once, deleted by and by: by the next runtime if this one does not come to it.
-absl::Status SandboxRuntime::Discard(const std::string& path) {
-  if (access(path.c_str(), F_OK) != 0) return absl::OkStatus();
-  if (options_.pool != nullptr) {
-    std::string to;
-    {
-      MutexLock lock(&mutex_);
-      to = absl::StrCat(DiscardDir(), "/", ++discarded_);
-    }
-    if (rename(path.c_str(), to.c_str()) == 0 ||
-        (MakeDirs(DiscardDir()).ok() && rename(path.c_str(), to.c_str()) == 0)) {
-      DeleteLater(to);
-      return absl::OkStatus();
-    }
-  }
-  return RemoveTree(path);  // On another file system, or the disk is full.
-}
-
-// What an earlier runtime did not come to.
-void SandboxRuntime::DeleteLeftovers() {
-  std::error_code error;
-  std::vector<std::string> left;
-  for (const auto& entry : fs::directory_iterator(DiscardDir(), error)) {
-    left.push_back(entry.path());
-    int64_t number = 0;
-    MutexLock lock(&mutex_);
-    if (absl::SimpleAtoi(entry.path().filename().string(), &number)) {
-      discarded_ = std::max(discarded_, number);
-    }
-  }
-  for (const std::string& path : left) {
-    if (options_.pool != nullptr) {
-      DeleteLater(path);
-    } else {
-      RemoveTree(path).IgnoreError();
-    }
-  }
-}
-
-void SandboxRuntime::DeleteLater(const std::string& path) {
-  {
-    MutexLock lock(&mutex_);
-    ++deleting_;
-  }
-  options_.pool->Run([this, path] {
-    const absl::Status removed = RemoveTree(path);
-    if (!removed.ok()) {
-      options_.logger.Warning("cannot delete %s: %s", path, std::string(removed.message()));
-    }
-    MutexLock lock(&mutex_);
-    if (--deleting_ == 0) deleted_.NotifyAll();
-  });
 }
 
 // A cgroup may be left where the directory is gone already, so each is looked for by itself.
@@ -742,11 +669,9 @@ absl::Status SandboxRuntime::EndSandbox(const std::string& pod_uid) {
   watching_->Remove(pod_uid);
   const OrphanReaper reaper(Group(pod_uid), [&] { return State(pod_uid).value_or(PodState()); });
   absl::Status removed = cgroups_.Remove(Group(pod_uid));
-  if (!cgroups_.usable()) KillProcessGroups(State(pod_uid).value_or(PodState()));
-  if (const int64_t head = LivingShim(pod_uid); head != 0) {
-    kill(static_cast<pid_t>(head), SIGKILL);
-    AwaitExit(static_cast<pid_t>(head));
-  }
+  if (!cgroups_.usable()) removed = KillContainersOfShim(pod_uid);
+  // Without cgroups, only the shim can kill what its containers leave behind.
+  if (cgroups_.usable() || removed.ok()) removed.Update(KillShim(Dir(pod_uid)));
   reaper.Reap();
   return removed;
 }
@@ -760,8 +685,8 @@ absl::Status SandboxRuntime::RemoveSandbox(const std::string& pod_uid, bool with
     caches_.erase(pod_uid);
   }
   const std::string logs = ReadPod(dir, pod_uid).log_dir;
-  if (with_logs && !logs.empty()) SKIFF_RETURN_IF_ERROR(Discard(logs));
-  return Discard(dir);
+  if (with_logs && !logs.empty()) SKIFF_RETURN_IF_ERROR(discarded_->Add(logs));
+  return discarded_->Add(dir);
 }
 
 }  // namespace skiff::runtime

@@ -24,7 +24,9 @@
 #include "runtime/linux/container_script.h"
 #include "runtime/linux/descriptor_stream.h"
 #include "runtime/linux/devices.h"
+#include "runtime/linux/discarded_files.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/pid_limits.h"
 #include "runtime/linux/pod_cache.h"
 #include "runtime/linux/shim_launcher.h"
 #include "runtime/rootless/id_mapping.h"
@@ -41,6 +43,9 @@ struct SandboxOptions {
   // Outlives the runtime.
   WorkPool* pool = nullptr;
   Logger logger;
+  int64_t pod_max_pids = -1;         // As ClusterOptions::pod_max_pids.
+  int64_t log_max_bytes = 10 << 20;  // The shim rotates a log that would grow larger,
+  int log_max_files = 5;             // and keeps that many files.
   // The rest applies only without root. The namespace is null if the host allows none.
   std::shared_ptr<const UserNamespace> user_namespace = nullptr;
   bool pod_network = true;  // False: every pod is on the host's network.
@@ -112,11 +117,8 @@ class SandboxRuntime final : public Runtime {
   absl::Status Init();
   int ShimVersionOf(const std::string& pod_uid) const;
   std::string Dir(const std::string& pod_uid) const;
-  std::string DiscardDir() const;
   std::string Group(const std::string& pod_uid, const std::string& leaf = "") const;
-  absl::Status Discard(const std::string& path);
-  void DeleteLeftovers();
-  void DeleteLater(const std::string& path);
+  absl::Status KillContainersOfShim(const std::string& pod_uid);
   absl::Status EndSandbox(const std::string& pod_uid);
   absl::Status RemoveSandbox(const std::string& pod_uid, bool with_logs);
   absl::StatusOr<ContainerState> StartAttempt(const PodSpec& pod, int shim_version,
@@ -144,14 +146,16 @@ class SandboxRuntime final : public Runtime {
   // Null for a pod that is not tracked.
   std::shared_ptr<PodCache> CacheOf(const std::string& pod_uid) const;
   // Returns the PID of the pod's shim, or 0 if it has none.
-  int64_t LivingShim(const std::string& pod_uid) const;
+  int64_t LivingShim(const std::string& pod_uid, absl::Status* error = nullptr) const;
   void Tell(const std::string& pod_uid);
-  ContainerState ReadContainer(const std::string& pod_uid, const std::string& name, int attempt,
-                               bool pod_alive) const;
+  absl::StatusOr<ContainerState> ReadContainer(const std::string& pod_uid, const std::string& name,
+                                               int attempt, bool pod_alive) const;
 
   const SandboxOptions options_;
   Cgroups cgroups_;  // Constant after Init.
-  UniqueFd head_;    // The program.
+  const PidLimits pid_limits_;
+  const std::shared_ptr<DiscardedFiles> discarded_;
+  UniqueFd head_;  // The program.
   ShimLauncher launcher_;
   SeccompFilters filters_;
   std::optional<DeviceFilter> devices_;  // None: the kernel has none.
@@ -159,10 +163,7 @@ class SandboxRuntime final : public Runtime {
   std::unique_ptr<DescriptorStreams> streams_;
   mutable Mutex mutex_;
   PodChanged listener_ ABSL_GUARDED_BY(mutex_);
-  int64_t discarded_ ABSL_GUARDED_BY(mutex_) = 0;  // The last name given in DiscardDir.
   std::map<std::string, std::shared_ptr<PodCache>> caches_ ABSL_GUARDED_BY(mutex_);  // By pod uid.
-  CondVar deleted_;
-  int deleting_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace skiff::runtime

@@ -29,7 +29,9 @@ struct SandboxRuntime::Watching::State : std::enable_shared_from_this<State> {
   std::function<void(const std::string&)> changed;
   UniqueFd inotify;
   uv_poll_t poll;
+  Logger logger;
   bool open = false;
+  bool ended = false;
   std::map<int, std::string> pods;  // inotify watch -> pod uid
   std::map<std::string, std::unique_ptr<Head>> heads;
 
@@ -93,6 +95,7 @@ struct SandboxRuntime::Watching::State : std::enable_shared_from_this<State> {
   void End() {
     while (!heads.empty()) DropHead(heads.begin()->first);
     pods.clear();
+    ended = true;
     if (!open) return;
     open = false;
     uv_poll_stop(&poll);
@@ -105,10 +108,11 @@ struct SandboxRuntime::Watching::State : std::enable_shared_from_this<State> {
   }
 };
 
-SandboxRuntime::Watching::Watching(UvExecutor* loop_given,
+SandboxRuntime::Watching::Watching(UvExecutor* loop_given, Logger logger,
                                    std::function<void(const std::string&)> changed)
     : loop(loop_given), state(std::make_shared<State>()) {
   state->changed = std::move(changed);
+  state->logger = std::move(logger);
   Notification done;
   loop->Post([&] {
     state->Begin(loop->uv_loop());
@@ -129,12 +133,22 @@ SandboxRuntime::Watching::~Watching() {
 void SandboxRuntime::Watching::Add(const std::string& pod_uid, const std::string& dir,
                                    std::shared_ptr<const UniqueFd> pidfd) {
   loop->Post([state = state, pod_uid, dir, pidfd = std::move(pidfd), uv = loop] {
-    if (!state->open) return;
-    const int wd = inotify_add_watch(state->inotify.get(), dir.c_str(), IN_MOVED_TO);
+    if (state->ended) return;
+    if (!state->open) state->Begin(uv->uv_loop());
+    const int wd =
+        state->open ? inotify_add_watch(state->inotify.get(), dir.c_str(), IN_MOVED_TO) : -1;
     if (wd >= 0) state->pods[wd] = pod_uid;
+    if (wd < 0 && errno != ENOENT) {
+      state->logger.Warning(
+          "%s; the exits of its containers are noticed up to 10 seconds late; "
+          "check fs.inotify.max_user_instances and max_user_watches",
+          ErrnoStatus(errno, "cannot watch pod " + pod_uid).message());
+    }
     if (pidfd != nullptr) state->AddHead(uv->uv_loop(), pod_uid, pidfd);
     // What ended before the watch stood.
-    if (pidfd == nullptr || !LatestAttempts(dir).empty()) state->changed(pod_uid);
+    absl::Status error;
+    if (pidfd == nullptr || !LatestAttempts(dir, &error).empty() || !error.ok())
+      state->changed(pod_uid);
   });
 }
 

@@ -20,7 +20,8 @@ namespace skiff::runtime {
 
 // Threads: Add and Remove from any; `changed` is called on the loop.
 struct SandboxRuntime::Watching {
-  Watching(UvExecutor* loop, std::function<void(const std::string& pod_uid)> changed);
+  Watching(UvExecutor* loop, Logger logger,
+           std::function<void(const std::string& pod_uid)> changed);
   // Not on the loop: waits until the loop has let go.
   ~Watching();
 

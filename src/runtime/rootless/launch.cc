@@ -74,14 +74,6 @@ absl::Status DescribeRootlessPlace(const std::string& pod_dir, const ContainerSp
   return absl::OkStatus();
 }
 
-void KillProcessGroups(const PodState& pod) {
-  for (const ContainerState& container : pod.containers) {
-    if (container.phase != ContainerPhase::kRunning || container.pid <= 1) continue;
-    kill(-static_cast<pid_t>(container.pid), SIGKILL);
-    AwaitExit(static_cast<pid_t>(container.pid));
-  }
-}
-
 bool IsChildOfShim(int process, const std::string& pod_dir) {
   return absl::StrContains(ReadRecord(absl::StrCat("/proc/self/fd/", process, "/status")),
                            absl::StrCat("\nPPid:\t", LivingHead(pod_dir), "\n"));

@@ -17,9 +17,6 @@ absl::Status DescribeRootlessPlace(const std::string& pod_dir, const ContainerSp
                                    const std::map<std::string, std::string>& process_env,
                                    ContainerPlace* place);
 
-// Kills the running containers of a pod that has no cgroup, and waits for their first processes.
-void KillProcessGroups(const PodState& pod);
-
 // Whether `process`, an open directory of /proc, is a child of the shim in `pod_dir`.
 bool IsChildOfShim(int process, const std::string& pod_dir);
 

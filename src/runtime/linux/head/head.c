@@ -5,7 +5,8 @@
  *
  *   head.pid             "PID STARTTIME": this process (its start time as in /proc/PID/stat)
  *   head.sock            where it takes orders: one SOCK_SEQPACKET message each, answered by one
- *   NAME.ATTEMPT.run     "PID START_NS": a container was started
+ *   NAME.ATTEMPT.run     "PID START_NS": a container was started; blank while it is being started
+ *   NAME.ATTEMPT.wait    the space that is reserved for the next record
  *   NAME.ATTEMPT.exit    "CODE SIGNAL FINISH_NS": it ended
  *
  * What a container's process does before it becomes the container's program is a script of steps
@@ -17,6 +18,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <net/if.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -34,18 +36,20 @@
 #include <unistd.h>
 
 #include "output.h"
+#include "record.h"
 
-enum { kMaxContainers = 64, kMessageMax = 8192 };
+enum { kMaxContainers = 64, kMessageMax = 8192, kMaxWords = 16, kRetryMillis = 1000 };
 
 struct container {
   pid_t pid; /* 0: a free place */
   char name[256];
   int attempt;
-  char log[512];
   char kill_file[512]; /* What is left of it when its first process ends; empty: nothing can be. */
   char ways[4];        /* As in start()'s WAYS. */
   int input;           /* Its terminal, or the end of its stdin that is written to; or -1. */
   int mounts;          /* Its mount namespace, or -1. See record_exit(). */
+  struct record run;
+  struct record exit;
   struct output output;
 };
 
@@ -75,7 +79,12 @@ static int write_record(const char* path, const char* text) {
 
 void watch(struct watch* w, unsigned events) {
   struct epoll_event event = {.events = events, .data.ptr = w};
-  if (!w->watched) w->watched = epoll_ctl(epoll_fd, EPOLL_CTL_ADD, w->fd, &event) == 0;
+  /* The shim cannot go on without it: the container would block on its output for ever. */
+  while (!w->watched) {
+    w->watched = epoll_ctl(epoll_fd, EPOLL_CTL_ADD, w->fd, &event) == 0;
+    if (w->watched || (errno != ENOMEM && errno != ENOSPC)) return;
+    poll(NULL, 0, 100);
+  }
 }
 
 void unwatch(struct watch* w) {
@@ -83,25 +92,33 @@ void unwatch(struct watch* w) {
   w->watched = 0;
 }
 
+/* Call it before the first process is reaped: until then, no other group can have its number. */
+static void kill_remaining_processes(const struct container* c) {
+  if (c->kill_file[0] == '\0') return;
+  int fd = strcmp(c->kill_file, "-") == 0 ? -1 : open(c->kill_file, O_WRONLY | O_CLOEXEC);
+  if (fd < 0 || write(fd, "1", 1) != 1) kill(-c->pid, SIGKILL);
+  if (fd >= 0) close(fd);
+}
+
+/* Returns whether a record could not be written yet. */
+static int flush_records(void) {
+  int pending = 0;
+  for (int i = 0; i < kMaxContainers && containers[i] != NULL; ++i) {
+    pending |= flush_record(&containers[i]->run);
+    pending |= flush_record(&containers[i]->exit);
+  }
+  return pending;
+}
+
 static void record_exit(struct container* c, int status) {
-  char path[512];
   char text[96];
   int signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
   int code = signal != 0 ? 128 + signal : WEXITSTATUS(status);
-  if (strcmp(c->kill_file, "-") == 0) {
-    kill(-c->pid, SIGKILL); /* Without a cgroup: its process group. */
-  } else if (c->kill_file[0] != '\0') {
-    int fd = open(c->kill_file, O_WRONLY | O_CLOEXEC);
-    ssize_t ignored = write(fd, "1", 1);
-    (void)ignored;
-    close(fd);
-  }
   snprintf(text, sizeof text, "exit %d", code);
   end_output(&c->output, text);
   if (c->input >= 0) close(c->input);
-  snprintf(path, sizeof path, "%s.%d.exit", c->name, c->attempt);
-  snprintf(text, sizeof text, "%d %d %lld\n", code, signal, now_ns());
-  write_record(path, text);
+  snprintf(c->exit.text, sizeof c->exit.text, "%d %d %lld\n", code, signal, now_ns());
+  flush_records();
   /* The last holder of a mount namespace waits while it is torn down. Had that been the container,
    * its exit would have been reported later. */
   if (c->mounts >= 0) close(c->mounts);
@@ -109,22 +126,27 @@ static void record_exit(struct container* c, int status) {
 }
 
 static void reap(void) {
-  int status;
-  pid_t pid;
-  while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+  for (;;) {
+    siginfo_t ended = {0};
+    if (waitid(P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid == 0) return;
     /* Its containers went with it, and none can be started any more. */
-    if (pid == pause_pid) _exit(1);
+    if (ended.si_pid == pause_pid) _exit(1);
+    struct container* c = NULL;
     for (int i = 0; i < kMaxContainers; ++i) {
-      if (containers[i] != NULL && containers[i]->pid == pid) record_exit(containers[i], status);
+      if (containers[i] != NULL && containers[i]->pid == ended.si_pid) c = containers[i];
     }
+    if (c != NULL) kill_remaining_processes(c);
+    int status = 0;
+    waitpid(ended.si_pid, &status, 0);
+    if (c != NULL) record_exit(c, status);
   }
 }
 
 static struct container* free_place(void) {
   for (int i = 0; i < kMaxContainers; ++i) {
-    if (containers[i] == NULL) containers[i] = calloc(1, sizeof(struct container));
-    if (containers[i] == NULL) return NULL;
-    if (containers[i]->pid == 0 || containers[i]->pid == -1) return containers[i];
+    struct container* c = containers[i];
+    if (c == NULL) return containers[i] = malloc(sizeof *c);
+    if (c->pid == 0 && c->run.fd < 0 && c->exit.fd < 0) return c;
   }
   return NULL;
 }
@@ -147,17 +169,24 @@ static void close_end(int* fd) {
   *fd = -1;
 }
 
+static _Noreturn void fail_to_become(int fd) {
+  dprintf(fd, "cannot set up the standard streams: %s", strerror(errno));
+  _exit(127);
+}
+
 /* In the child: standard streams, then the script, which ends in execve. */
 static void become(const char* script, int ways[kWays][2]) {
   int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+  if (null < 0) fail_to_become(ways[kStarting][1]);
   const int streams[] = {ways[kIn][0], ways[kOut][1], ways[kErr][1]};
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
   for (int i = 0; i < 3; ++i) {
-    if (dup2(streams[i] < 0 ? null : streams[i], i) < 0) _exit(127);
+    if (dup2(streams[i] < 0 ? null : streams[i], i) < 0) fail_to_become(ways[kStarting][1]);
   }
   int reporting = fcntl(ways[kStarting][1], F_DUPFD_CLOEXEC, kSharedMemory + 1);
+  if (reporting < 0) fail_to_become(ways[kStarting][1]);
   int channel = fcntl(ways[kTerminal][1], F_DUPFD_CLOEXEC, kSharedMemory + 1);
   int memory = fcntl(shared_memory, F_DUPFD_CLOEXEC, kSharedMemory + 1);
   /* Nothing else of the head's: a working directory of /proc/self/fd/N would lead there. */
@@ -223,7 +252,9 @@ static pid_t spawn(char** args, const char* script, int ways[kWays][2], char* an
     errno = error;
   }
   if (pid < 0) {
-    snprintf(answer, size, "err cannot make the container's namespaces: %s", strerror(errno));
+    int exhausted = errno == EAGAIN || errno == ENOMEM || errno == EMFILE || errno == ENFILE;
+    snprintf(answer, size, "%s cannot make the container's namespaces: %s",
+             exhausted ? "busy" : "err", strerror(errno));
     return -1;
   }
   for (int i = 0; i < kWays; ++i) close_end(&ways[i][i == kIn ? 0 : 1]);
@@ -236,12 +267,14 @@ static pid_t spawn(char** args, const char* script, int ways[kWays][2], char* an
   return -1;
 }
 
-/* "start\0NAME\0ATTEMPT\0LOG\0FLAGS\0PIDS\0KILL\0GROUP\0WAYS\0": FLAGS has the CLONE_NEW… bits of
- * the container's own namespaces; PIDS is "pod" if it shares its pids with the pod's others, "of
- * NAME" if with that container alone; KILL, if not empty, is the file that kills what its first
- * process leaves behind; GROUP is the directory of its v2 control group. WAYS has a "t" if its
- * script makes it a terminal, an "i" if its stdin is there for those who attach, an "o" if the
- * first of them is the only one, whose end is stdin's. */
+/* "start\0NAME\0ATTEMPT\0LOG\0FLAGS\0PIDS\0KILL\0GROUP\0WAYS\0LIMITS\0": FLAGS has the CLONE_NEW…
+ * bits of the container's own namespaces; PIDS is "pod" if it shares its pids with the pod's
+ * others, "of NAME" if with that container alone; KILL, if not empty, is the file that kills what
+ * its first process leaves behind; GROUP is the directory of its v2 control group. WAYS has a "t"
+ * if its script makes it a terminal, an "i" if its stdin is there for those who attach, an "o" if
+ * the first of them is the only one, whose end is stdin's. LIMITS are those of open_log(). The
+ * answer starts with "busy" if the host lacked a resource; the same attempt may then be ordered
+ * again. */
 static void start(char** args, char* answer, size_t size) {
   struct container* c = free_place();
   if (c == NULL) {
@@ -251,19 +284,19 @@ static void start(char** args, char* answer, size_t size) {
   memset(c, 0, sizeof *c);
   int ways[kWays][2];
   char path[600];
-  char text[96];
   snprintf(c->name, sizeof c->name, "%s", args[1]);
-  snprintf(c->log, sizeof c->log, "%s", args[3]);
+  c->run.fd = c->exit.fd = c->output.log.fd = -1;
   snprintf(c->kill_file, sizeof c->kill_file, "%s", args[6]);
   snprintf(c->ways, sizeof c->ways, "%s", args[8]);
   c->attempt = atoi(args[2]);
   snprintf(path, sizeof path, "%s.%d.script", c->name, c->attempt);
-  int opened = open_ways(c->ways, ways);
-  c->output.log_fd = open(c->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
   long long started = now_ns();
   pid_t pid = -1;
-  if (opened != 0 || c->output.log_fd < 0) {
-    snprintf(answer, size, "err %s: %s", args[3], strerror(errno));
+  if (open_ways(c->ways, ways) != 0 || open_log(&c->output.log, args[3], args[9]) != 0 ||
+      reserve_record(&c->exit, c->name, c->attempt, "wait", "exit") != 0 ||
+      reserve_record(&c->run, c->name, c->attempt, "run", "run") != 0) {
+    snprintf(answer, size, "busy cannot create the container's log and records: %s",
+             strerror(errno));
   } else {
     pid = spawn(args, path, ways, answer, size);
   }
@@ -272,12 +305,13 @@ static void start(char** args, char* answer, size_t size) {
     c->pid = pid;
     snprintf(path, sizeof path, "/proc/%d/ns/mnt", pid);
     c->mounts = open(path, O_RDONLY | O_CLOEXEC);
-    snprintf(path, sizeof path, "%s.%d.run", c->name, c->attempt);
-    snprintf(text, sizeof text, "%d %lld\n", pid, started);
-    write_record(path, text);
+    snprintf(c->run.text, sizeof c->run.text, "%d %lld\n", pid, started);
+    flush_record(&c->run);
     snprintf(answer, size, "ok %d %lld", pid, started);
   } else {
-    close_end(&c->output.log_fd);
+    close_end(&c->output.log.fd);
+    discard_record(&c->run);
+    discard_record(&c->exit);
   }
   for (int i = 0; i < kWays; ++i) {
     close_end(&ways[i][0]);
@@ -292,14 +326,23 @@ static void reopen(const char* name, char* answer, size_t size) {
     snprintf(answer, size, "gone");
     return;
   }
-  int fd = open(c->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
-  if (fd < 0) {
-    snprintf(answer, size, "err %s: %s", c->log, strerror(errno));
+  if (reopen_log(&c->output.log) != 0) {
+    snprintf(answer, size, "err cannot reopen it: %s", strerror(errno));
     return;
   }
-  close(c->output.log_fd);
-  c->output.log_fd = fd;
   snprintf(answer, size, "ok");
+}
+
+/* "records\0NAME\0ATTEMPT\0": answers "ok ", then the run record and the exit record as far as they
+ * are known, even if they could not be written; or "gone" if all that is known is on disk. */
+static void tell_records(const char* name, int attempt, char* answer, size_t size) {
+  reap();
+  snprintf(answer, size, "gone");
+  for (int i = 0; i < kMaxContainers && containers[i] != NULL; ++i) {
+    const struct container* c = containers[i];
+    if (c->attempt != attempt || strcmp(c->name, name) != 0 || c->run.text[0] == '\0') continue;
+    snprintf(answer, size, "ok %s%s", c->run.text, c->exit.text);
+  }
 }
 
 /* "attach\0NAME\0INPUT\0", with descriptors for its stdout and its stderr and with a channel, which
@@ -361,16 +404,19 @@ static void serve(struct watch* client) {
       return;
     }
     message[n] = '\0';
-    char* args[9] = {message};
+    char* args[kMaxWords] = {message};
+    for (int i = 1; i < kMaxWords; ++i) args[i] = message + n;
     int count = 1;
     int returned = -1;
-    for (ssize_t i = 0; i + 1 < n && count < 9; ++i) {
+    for (ssize_t i = 0; i + 1 < n && count < kMaxWords; ++i) {
       if (message[i] == '\0') args[count++] = message + i + 1;
     }
     if (count >= 9 && strcmp(args[0], "start") == 0) {
       start(args, answer, sizeof answer);
     } else if (count >= 2 && strcmp(args[0], "reopen") == 0) {
       reopen(args[1], answer, sizeof answer);
+    } else if (count >= 3 && strcmp(args[0], "records") == 0) {
+      tell_records(args[1], atoi(args[2]), answer, sizeof answer);
     } else if (strcmp(args[0], "enter") == 0) {
       admit(given, given_count, answer, sizeof answer);
     } else if (count >= 3 && strcmp(args[0], "attach") == 0) {
@@ -393,6 +439,7 @@ static void welcome(struct watch* listener) {
   struct watch* client = fd < 0 ? NULL : malloc(sizeof *client);
   if (client == NULL) {
     if (fd >= 0) close(fd);
+    if (errno != EAGAIN) poll(NULL, 0, 10); /* The listener stays readable. */
     return;
   }
   *client = (struct watch){.fd = fd, .ready = serve};
@@ -428,7 +475,7 @@ static void on_signal(struct watch* signals) {
   while (read(signals->fd, &info, sizeof info) > 0) {
     if (info.ssi_signo == SIGTERM && is_service_manager(info.ssi_pid)) stopping = 1;
   }
-  if (access("head.pid", F_OK) != 0) _exit(0);
+  if (access("head.pid", F_OK) != 0 && errno == ENOENT) _exit(0);
   reap();
   if (stopping && !has_running_container()) _exit(0);
 }
@@ -439,7 +486,7 @@ static void bring_up_loopback(void) {
   memset(&request, 0, sizeof request);
   strcpy(request.ifr_name, "lo");
   request.ifr_flags = IFF_UP | IFF_RUNNING;
-  ioctl(fd, SIOCSIFFLAGS, &request);
+  if (fd < 0 || ioctl(fd, SIOCSIFFLAGS, &request) != 0) die("cannot bring up the pod's loopback");
   close(fd);
 }
 
@@ -469,7 +516,23 @@ static int listen_here(void) {
   return fd;
 }
 
-static void loop(int listener) {
+static int write_pid_record(void) {
+  char stat[1024];
+  int fd = open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return -1;
+  ssize_t n = read(fd, stat, sizeof stat - 1);
+  close(fd);
+  if (n <= 0) return -1;
+  stat[n] = '\0';
+  /* Field 22, counted from after the command's name, which may hold anything. */
+  char* at = strrchr(stat, ')');
+  for (int field = 2; at != NULL && field < 22; ++field) at = strchr(at + 1, ' ');
+  char text[96];
+  snprintf(text, sizeof text, "%d %llu\n", getpid(), at == NULL ? 0 : strtoull(at, NULL, 10));
+  return write_record("head.pid", text);
+}
+
+static void loop(int listener, int ready) {
   sigset_t mask;
   sigfillset(&mask);
   sigprocmask(SIG_SETMASK, &mask, NULL);
@@ -487,12 +550,21 @@ static void loop(int listener) {
   fcntl(here, F_NOTIFY, DN_DELETE | DN_MULTISHOT);
   watch(&orders, EPOLLIN);
   watch(&signals, EPOLLIN);
+  if (!orders.watched || !signals.watched || here < 0 || write_pid_record() != 0) {
+    die("cannot start the pod's shim");
+  }
+  /* Whoever started the shim waits for the end of its output. */
+  if (dup2(0, 1) < 0 || dup2(0, 2) < 0) _exit(1);
+  ssize_t ignored = write(ready, "r", 1);
+  (void)ignored;
+  close(ready);
+  signal(SIGPIPE, SIG_DFL); /* The launcher ignores it: the reader of `ready` may have died. */
   for (;;) {
     /* One by one: what is called for the first may end the second. */
     struct epoll_event event;
-    if (epoll_wait(epoll_fd, &event, 1, -1) != 1) continue;
-    struct watch* ready = event.data.ptr;
-    ready->ready(ready);
+    if (epoll_wait(epoll_fd, &event, 1, flush_records() ? kRetryMillis : -1) != 1) continue;
+    struct watch* w = event.data.ptr;
+    w->ready(w);
   }
 }
 
@@ -520,26 +592,8 @@ static _Noreturn void serve_pod(int listener, const char* group_dir, int group, 
   (void)unscored;
   close(score);
   int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-  dup2(null, 0);
-  dup2(null, 1);
-  dup2(null, 2);
-  char stat[1024];
-  int fd = open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
-  ssize_t n = read(fd, stat, sizeof stat - 1);
-  close(fd);
-  if (n <= 0) _exit(1);
-  stat[n] = '\0';
-  /* Field 22, counted from after the command's name, which may hold anything. */
-  char* at = strrchr(stat, ')');
-  for (int field = 2; at != NULL && field < 22; ++field) at = strchr(at + 1, ' ');
-  char text[96];
-  snprintf(text, sizeof text, "%d %llu\n", getpid(), at == NULL ? 0 : strtoull(at, NULL, 10));
-  if (write_record("head.pid", text) != 0) _exit(1);
-  ssize_t ignored = write(ready, "r", 1);
-  (void)ignored;
-  close(ready);
-  signal(SIGPIPE, SIG_DFL); /* The launcher ignores it: the reader of `ready` may have died. */
-  loop(listener);
+  if (null < 0 || dup2(null, 0) < 0) die("/dev/null");
+  loop(listener, ready);
   _exit(0);
 }
 

@@ -51,8 +51,7 @@ static void log_line(const struct stream* s, char tag, const char* text, size_t 
   memcpy(line, head, n);
   memcpy(line + n, text, size);
   line[n + size] = '\n';
-  ssize_t ignored = write(s->owner->log_fd, line, n + size + 1);
-  (void)ignored; /* A full disk loses log lines, not containers. */
+  append_to_log(&s->owner->log, line, n + size + 1, size + (tag == 'F'));
 }
 
 static void log_lines(struct stream* s) {
@@ -222,7 +221,7 @@ void end_output(struct output* o, const char* end) {
     if (o->streams[i].watch.fd >= 0) pump(&o->streams[i], kMostAtEnd, 1);
     close_stream(&o->streams[i]);
   }
-  close(o->log_fd);
+  close(o->log.fd);
   for (struct attached *a = o->attached, *next; a != NULL; a = next) {
     next = a->next;
     a->output = NULL;

@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 #include "head.h"
+#include "log_file.h"
 
 enum { kLineMax = 16 * 1024 };
 
@@ -20,12 +21,12 @@ struct stream {
 };
 
 struct output {
-  int log_fd; /* May be replaced while it is open. */
+  struct log_file log;
   struct stream streams[2];
   struct attached* attached;
 };
 
-/* Begins to write what comes from `out` and `err`, which it keeps, to o->log_fd. `err` may be -1.
+/* Begins to write what comes from `out` and `err`, which it keeps, to o->log. `err` may be -1.
  */
 void open_output(struct output* o, int out, int err);
 
