@@ -70,12 +70,20 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
   return SnapshotInfo{restored.revision, restored.objects, restored.bytes};
 }
 
+// Ordinary pods run without these features.
+static void AddIsolationChecks(std::vector<HostCheck>* out) {
+  for (const runtime::CheckResult& check : runtime::CheckIsolation()) {
+    out->push_back({check.name, check.ok, check.detail, check.remedy, /*optional=*/true});
+  }
+}
+
 std::vector<HostCheck> CheckHost() {
   std::vector<HostCheck> out;
   if (Rootless()) {
     for (const runtime::CheckResult& check : worker::CheckRootless()) {
       out.push_back({check.name, check.ok, check.detail, check.remedy, !out.empty()});
     }
+    AddIsolationChecks(&out);
     return out;
   }
   for (const runtime::CheckResult& check : runtime::CheckHost()) {
@@ -84,6 +92,7 @@ std::vector<HostCheck> CheckHost() {
   for (const network::NetworkFinding& check : network::CheckHostNetwork()) {
     out.push_back({check.name, check.ok, check.detail, check.remedy});
   }
+  AddIsolationChecks(&out);
   return out;
 }
 

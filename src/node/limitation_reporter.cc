@@ -8,6 +8,7 @@
 #include "api/same.h"
 #include "api/selector.h"
 #include "api/system_objects.h"
+#include "base/user_namespace.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 #include "node/limitation_log.h"
 #include "node/pod_spec.h"
@@ -174,6 +175,8 @@ void LimitationReporter::Check(PodRecord& pod, const Policies& policies, bool is
   if (IsTerminal(typed) || pod.memory.refusal) return;
   const std::vector<MissingFeature>& missing = node_.options.missing_features;
   std::vector<UnmetRequest> requests = UnmetRequestsOf(typed, missing);
+  absl::c_move(UnmetIsolationOf(typed, missing, pod.runtime->UsesImages(), Rootless()),
+               std::back_inserter(requests));
   for (const api::ObjectPtr& policy : policies) {
     if (!PolicySelects(*policy, *pod.object)) continue;
     requests.push_back(

@@ -13,6 +13,7 @@
 #include "api/time.h"
 #include "base/architecture.h"
 #include "node/device_assignment.h"
+#include "node/unmet_requests.h"
 
 namespace skiff::node {
 namespace {
@@ -93,6 +94,24 @@ bool HasNewCapacity(const corev1::NodeStatus& status) {
   return extended(status.capacity()) != extended(status.allocatable());
 }
 
+// The handler without a name is the default one.
+void DescribeRuntimes(const NodeOptions& options, corev1::NodeStatus* status) {
+  status->clear_runtime_handlers();
+  const bool has_users =
+      FindMissing(options.missing_features, kPodUserNamespacesFeature) == nullptr;
+  const auto add = [&](const std::string& name, const runtime::Runtime& runtime) {
+    corev1::NodeRuntimeHandler* handler = status->add_runtime_handlers();
+    handler->set_name(name);
+    handler->mutable_features()->set_recursive_read_only_mounts(true);
+    handler->mutable_features()->set_user_namespaces(has_users && runtime.UsesImages());
+  };
+  for (const auto& [name, runtime] : options.runtimes) {
+    if (!runtime->HasShims()) continue;
+    if (name == options.default_runtime) add("", *runtime);
+    add(name, *runtime);
+  }
+}
+
 }  // namespace
 
 void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* node) {
@@ -130,6 +149,7 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
     added->set_address(address);
   }
   *status->mutable_node_info() = SystemInfo();
+  DescribeRuntimes(options, status);
   SetCondition("MemoryPressure", false, "KubeletHasSufficientMemory",
                "kubelet has sufficient memory available", now, status);
   SetCondition("DiskPressure", false, "KubeletHasNoDiskPressure", "kubelet has no disk pressure",

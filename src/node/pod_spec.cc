@@ -15,6 +15,7 @@
 #include "api/pod_resources.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/user_namespace.h"
 #include "node/pids_limit.h"
 #include "node/pod_env.h"
 #include "node/pod_files.h"
@@ -45,6 +46,7 @@ void AddSecurity(const corev1::Pod& pod, const corev1::Container& container,
   if (whole.has_fs_group()) out->supplemental_groups.push_back(whole.fs_group());
   out->strict_groups = whole.supplemental_groups_policy() == "Strict";
   out->privileged = own.privileged();
+  out->unmasked_proc = own.proc_mount() == "Unmasked";
   out->read_only_root = own.read_only_root_filesystem();
   out->allow_privilege_escalation =
       !own.has_allow_privilege_escalation() || own.allow_privilege_escalation();
@@ -84,6 +86,7 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
     runtime::Mount to;
     to.source = source->second;
     to.target = mount.mount_path();
+    to.volume = mount.name();
     to.read_only = mount.read_only() || read_only.contains(mount.name());
     // Whoever did not ask for it can do without.
     to.optional = absl::StartsWith(mount.name(), "kube-api-access-");
@@ -200,7 +203,7 @@ void CheckContainer(const corev1::Container& container, const std::string& path,
   if (security.has_se_linux_options()) {
     out->push_back(Unsupported(path + ".securityContext.seLinuxOptions", "it is left out"));
   }
-  if (security.proc_mount() == "Unmasked") {
+  if (security.proc_mount() == "Unmasked" && Rootless()) {
     out->push_back(Unsupported(path + ".securityContext.procMount: Unmasked", "/proc is masked"));
   }
   if (security.app_armor_profile().type() == "Localhost") {
@@ -242,9 +245,6 @@ std::vector<std::string> ReferencesOf(const corev1::PodSpec& spec) {
 std::vector<std::string> UnsupportedFields(const corev1::Pod& pod) {
   std::vector<std::string> out;
   const corev1::PodSpec& spec = pod.spec();
-  if (spec.has_host_users() && !spec.host_users()) {
-    out.push_back(Unsupported("spec.hostUsers: false", "the pod's users are the machine's"));
-  }
   for (const corev1::Container& container : spec.init_containers()) {
     CheckContainer(container, absl::StrCat("spec.initContainers[", container.name(), "]"), &out);
   }
@@ -271,6 +271,8 @@ runtime::PodSpec MakePodSpec(const corev1::Pod& pod, const PodPlaces& places) {
   out.hostname = KernelNameOf(pod, places);
   out.host_network = pod.spec().host_network();
   out.no_network = api::HasNoNetwork(pod.metadata());
+  // Without root, the pod shares Skiff's user namespace, and LimitationReporter says so.
+  out.user_namespace = api::WantsUserNamespace(pod.spec()) && !Rootless();
   out.host_pid = pod.spec().host_pid();
   out.host_ipc = pod.spec().host_ipc();
   out.share_process_namespace = pod.spec().share_process_namespace();

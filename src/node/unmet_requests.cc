@@ -89,6 +89,27 @@ std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Pod& pod,
   return out.Take();
 }
 
+std::vector<UnmetRequest> UnmetIsolationOf(const corev1::Pod& pod,
+                                           const std::vector<MissingFeature>& missing,
+                                           bool has_image, bool rootless) {
+  std::vector<UnmetRequest> out;
+  const auto add = [&](const char* feature, const char* effect, bool rejects) {
+    if (!has_image) {
+      out.push_back({effect,
+                     {feature, "pods of the RuntimeClass process use the host's file system",
+                      "run the pod from an image, with the RuntimeClass linux"},
+                     /*rejects=*/true});
+    } else if (const MissingFeature* cause = FindMissing(missing, feature)) {
+      out.push_back({effect, *cause, rejects});
+    }
+  };
+  if (api::WantsUserNamespace(pod.spec())) {
+    // Without root, a container's root is still not the host's.
+    add(kPodUserNamespacesFeature, "the pod does not get its own user namespace", !rootless);
+  }
+  return out;
+}
+
 std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Service& service,
                                           const std::vector<MissingFeature>& missing) {
   const std::string& type = service.spec().type();

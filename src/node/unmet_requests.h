@@ -26,6 +26,10 @@ const MissingFeature* FindMissing(const std::vector<MissingFeature>& missing,
 
 std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Pod& pod,
                                           const std::vector<MissingFeature>& missing);
+// The requests that only a pod with an image can be granted. `rootless`: Skiff runs without root.
+std::vector<UnmetRequest> UnmetIsolationOf(const corev1::Pod& pod,
+                                           const std::vector<MissingFeature>& missing,
+                                           bool has_image, bool rootless);
 std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Service& service,
                                           const std::vector<MissingFeature>& missing);
 

@@ -15,5 +15,7 @@ struct CheckResult {
 
 // Blocks on the kernel; changes nothing. Threads: any.
 std::vector<CheckResult> CheckHost();
+// The same for the features that only pods for untrusted code need.
+std::vector<CheckResult> CheckIsolation();
 
 }  // namespace skiff::runtime

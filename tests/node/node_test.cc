@@ -442,10 +442,12 @@ TEST_CASE("ADeletedPodThatDoesNotListenIsKilledAfterItsGrace") {
 
 TEST_CASE("WhatTheNodePassesOverItSays") {
   NodeWorld world;
-  world.Run("p", "", absl::StrCat(R"("hostUsers":false,)", kOne));
+  world.Run("p", "", R"("containers":[{"name":"main","image":"x",
+      "securityContext":{"seLinuxOptions":{"level":"s0"}}}])");
   REQUIRE(world.Events("UnsupportedField").size() == 1);
   CHECK(world.Events("UnsupportedField")[0] ==
-        "spec.hostUsers: false is not supported by this node: the pod's users are the machine's");
+        "spec.containers[main].securityContext.seLinuxOptions is not supported by this node: it is "
+        "left out");
 }
 
 TEST_CASE("ALivenessProbeThatFailsRestartsTheContainerAfterItsThreshold") {

@@ -18,6 +18,7 @@
 #include "runtime/linux/mount_points.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/overlay.h"
+#include "runtime/linux/pod_users.h"
 #include "runtime/rootless/launch.h"
 #include "runtime/sysctls.h"
 
@@ -77,8 +78,9 @@ bool HasMountAt(const std::vector<PlannedMount>& mounts, absl::string_view targe
                      [&](const PlannedMount& each) { return each.mount.target == target; });
 }
 
-void AddKernelFilesystems(const ContainerSpec& container, const ContainerPlace& place,
-                          const std::vector<PlannedMount>& mounts, Script* script) {
+void AddKernelFilesystems(const PodSpec& pod, const ContainerSpec& container,
+                          const ContainerPlace& place, const std::vector<PlannedMount>& mounts,
+                          Script* script) {
   for (const char* path : {"/proc", "/sys", "/dev"}) script->Step({"mkdir", path});
   const std::string safe = Flags(MS_NOSUID | MS_NODEV | MS_NOEXEC);
   const std::string kernel =
@@ -102,8 +104,12 @@ void AddKernelFilesystems(const ContainerSpec& container, const ContainerPlace& 
   for (const DeviceNode& device : kDevices) {
     script->Step({"device", device.path, absl::StrCat(makedev(device.major, device.minor))});
   }
-  script->Step({"mount", "devpts", "/dev/pts", "devpts", Flags(MS_NOSUID | MS_NOEXEC),
-                "newinstance,ptmxmode=0666,mode=0620,gid=5"});
+  if (pod.user_namespace) {
+    script->Step({"mkdir", "/dev/pts"}).Step({"pod-devpts"});
+  } else {
+    script->Step({"mount", "devpts", "/dev/pts", "devpts", Flags(MS_NOSUID | MS_NOEXEC),
+                  "newinstance,ptmxmode=0666,mode=0620,gid=5"});
+  }
   if (!HasMountAt(mounts, "/dev/shm")) {
     script->Step({"mount", "shm", "/dev/shm", "tmpfs", safe, "mode=1777,size=64m"});
   }
@@ -171,6 +177,35 @@ std::vector<std::pair<std::string, std::string>> Environment(const PodSpec& pod,
     if (name == "HOME" && value.empty()) value = user.home;
   }
   return env;
+}
+
+// The steps that mount the container's file system and make it the root.
+absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
+                     const ContainerPlace& place, const Image& image, Pids pids,
+                     const std::vector<PlannedMount>& mounts, Script* script) {
+  script->Step({"slave"});
+  OpenMountSources(mounts, script);
+  if (pod.user_namespace) MapMountSources(mounts, script);
+  if (Rootless()) OpenRootlessKernelMounts(container, pids, mounts.size(), script);
+  SKIFF_RETURN_IF_ERROR(MakeUpperDirectory(place.dir));
+  SKIFF_RETURN_IF_ERROR(AddOverlay(image, MountPointLayer(place.mount_points_dir, mounts),
+                                   place.dir, pod.user_namespace, script));
+  script->Step({"pivot", place.dir});
+  FillImageVolumes(mounts, script);
+  if (Rootless()) {
+    AttachRootlessKernelMounts(pod, container, place, mounts.size(),
+                               !HasMountAt(mounts, "/dev/shm"), script);
+  } else {
+    AddKernelFilesystems(pod, container, place, mounts, script);
+  }
+  // Volumes come last: what they hold, and where they are put, may lead any path astray.
+  for (const auto& [name, value] : pod.sysctls) {
+    if (!pod.user_namespace) script->Step({"write", SysctlFile(name), value});
+  }
+  const bool unmasked = container.privileged || (container.unmasked_proc && pod.user_namespace);
+  if (!unmasked) MaskKernelPaths(script);
+  AttachMounts(mounts, script);
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -245,28 +280,16 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
       {"trywrite", "/proc/self/oom_score_adj", absl::StrCat(container.resources.oom_score_adj)});
   JoinGroups(place, &script);
   script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
-  script.Step({"slave"});
   SKIFF_ASSIGN_OR_RETURN(const std::vector<PlannedMount> mounts,
                          PlanMounts(pod, container, image, place.dir, place.shim_version >= 2));
-  OpenMountSources(mounts, &script);
-  if (Rootless()) OpenRootlessKernelMounts(container, launch.pids, mounts.size(), &script);
-  SKIFF_RETURN_IF_ERROR(MakeUpperDirectory(place.dir));
-  SKIFF_RETURN_IF_ERROR(
-      AddOverlay(image, MountPointLayer(place.mount_points_dir, mounts), place.dir, &script));
-  script.Step({"pivot", place.dir});
-  FillImageVolumes(mounts, &script);
-  if (Rootless()) {
-    AttachRootlessKernelMounts(pod, container, place, mounts.size(),
-                               !HasMountAt(mounts, "/dev/shm"), &script);
-  } else {
-    AddKernelFilesystems(container, place, mounts, &script);
+  if (pod.user_namespace) {
+    SKIFF_RETURN_IF_ERROR(CheckPodUser(user));
+    JoinGroups(place, &launch.root_script);
+    launch.root_script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
+    EnterPodRoot(pod, &script);
   }
-  // Volumes come last: what they hold, and where they are put, may lead any path astray.
-  for (const auto& [name, value] : pod.sysctls) {
-    script.Step({"write", SysctlFile(name), value});
-  }
-  if (!container.privileged) MaskKernelPaths(&script);
-  AttachMounts(mounts, &script);
+  SKIFF_RETURN_IF_ERROR(AddRoot(pod, container, place, image, launch.pids, mounts,
+                                pod.user_namespace ? &launch.root_script : &script));
   const std::string cwd = WorkingDirectory(container, image);
   script.Step({"cwd", cwd});
   if (container.read_only_root) script.Step({"remount-ro", "/"});

@@ -20,6 +20,7 @@ namespace skiff::runtime {
 // The pod's record names the version; a record without one means 1. Version 2 adds the steps
 // pod-shm, image-volume, node and console, version 3 overlay-dev, and version 4 setns-after-fork.
 // Version 5 reserves space for records, answers the order "records" and rotates logs.
+// The steps of head/pod_root.c are for pods with a user namespace, whose shims all know them.
 inline constexpr int kShimVersion = 5;
 
 // What both kinds of container need to know of their place.
@@ -46,6 +47,8 @@ struct Launch {
   // The part of it that every further program in the container begins with as well: directory,
   // rights and environment.
   Script program;
+  // In a pod with a user namespace: the steps that mount the root, for the host's root to execute.
+  Script root_script;
   unsigned long namespaces = 0;  // CLONE_NEW… of the container's own.
   Pids pids = Pids::kOwn;
   std::string image_id;

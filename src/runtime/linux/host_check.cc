@@ -20,6 +20,7 @@
 #include "absl/strings/str_join.h"
 #include "runtime/linux/cgroup.h"
 #include "runtime/linux/devices.h"
+#include "runtime/linux/pod_users.h"
 
 namespace skiff::runtime {
 namespace {
@@ -160,6 +161,15 @@ std::vector<CheckResult> CheckHost() {
   out.push_back(Check("process numbers", pids >= 4096, absl::StrCat("pid_max ", pids),
                       "raise it: sysctl kernel.pid_max=32768"));
   return out;
+}
+
+std::vector<CheckResult> CheckIsolation() {
+  // The default data directory is below /var/lib.
+  const absl::StatusOr<PodIdRanges> ids = ProbePodUsers("/var/lib");
+  const MissingFeature users = MissingPodUsers(ids.status());
+  return {Check("pod user namespaces", ids.ok(),
+                ids.ok() ? absl::StrCat("IDs for ", ids->count, " pods") : users.detail,
+                users.remedy)};
 }
 
 }  // namespace skiff::runtime

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <set>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -17,7 +18,7 @@ namespace skiff::runtime {
 // The options of a mount must fit one page, and commas and colons separate them. So the layers are
 // named by short symbolic links, relative to `dir`, whatever the data directory is called.
 absl::Status AddOverlay(const Image& image, const std::string& bottom_layer, const std::string& dir,
-                        Script* script) {
+                        bool id_mapped, Script* script) {
   std::vector<std::string> layers = VisibleLayers(image.layer_dirs);
   if (!bottom_layer.empty()) layers.insert(layers.begin(), bottom_layer);
   if (!image.parents_dir.empty()) layers.push_back(image.parents_dir);
@@ -36,6 +37,12 @@ absl::Status AddOverlay(const Image& image, const std::string& bottom_layer, con
   for (const std::string& name : directories) {
     const std::string path = absl::StrCat(dir, "/", name);
     if (mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) return ErrnoStatus(errno, path);
+  }
+  if (id_mapped) {
+    for (const std::string& layer : std::set(layers.begin(), layers.end())) {
+      script->Step({"idmap", layer});
+    }
+    script->Step({"idmap", dir + "/upper/.."});  // The upper directory may be a link.
   }
   // Over its own directory, which nobody sees so but the container's mount namespace. What the
   // container wrote need not outlive the machine: volatile, for without it each container's end

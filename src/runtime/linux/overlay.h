@@ -12,8 +12,9 @@
 namespace skiff::runtime {
 
 // Prepares the container's directory `dir`, and adds the steps that mount the image over it.
-// `bottom_layer` lies below the image's layers, unless it is empty.
+// `bottom_layer` lies below the image's layers, unless it is empty. With `id_mapped`, all layers
+// are mapped into the pod's user namespace.
 absl::Status AddOverlay(const Image& image, const std::string& bottom_layer, const std::string& dir,
-                        Script* script);
+                        bool id_mapped, Script* script);
 
 }  // namespace skiff::runtime

@@ -69,6 +69,7 @@ std::string FormatPod(const PodSpec& pod) {
       {"shim", absl::StrCat(kShimVersion)},
       {"host_ipc", pod.host_ipc ? "1" : "0"},
       {"no_network", pod.no_network ? "1" : "0"},
+      {"user_namespace", pod.user_namespace ? "1" : "0"},
       {"host_pid", pod.host_pid ? "1" : "0"},
       {"share_pids", pod.share_process_namespace ? "1" : "0"},
       {"host_network", pod.host_network ? "1" : "0"}};
@@ -88,6 +89,7 @@ PodSpec ReadPod(const std::string& dir, const std::string& uid, int* shim_versio
     if (key == "hostname") pod.hostname = value;
     if (key == "host_ipc") pod.host_ipc = value == "1";
     if (key == "no_network") pod.no_network = value == "1";
+    if (key == "user_namespace") pod.user_namespace = value == "1";
     if (key == "host_pid") pod.host_pid = value == "1";
     if (key == "share_pids") pod.share_process_namespace = value == "1";
     if (key == "host_network") pod.host_network = value == "1";
@@ -175,6 +177,7 @@ absl::Status SandboxRuntime::Init() {
     // A head that was killed takes its containers along, except what shares the host's pids.
     if (!pod.alive) SKIFF_RETURN_IF_ERROR(cgroups_.Kill(Group(pod.uid)));
   }
+  if (UsesImages()) pod_ids_ = ProbePodUsers(options_.state_dir);
   if (options_.images == nullptr || Rootless()) return absl::OkStatus();
   auto devices = DeviceFilter::Load();
   if (devices.ok()) {
@@ -188,6 +191,7 @@ absl::Status SandboxRuntime::Init() {
 
 std::vector<MissingFeature> SandboxRuntime::MissingFeatures() const {
   std::vector<MissingFeature> out = MissingLimits(cgroups_);
+  if (!pod_ids_.ok()) out.push_back(MissingPodUsers(pod_ids_.status()));
   if (UsesImages() && !Rootless() && !devices_) {
     out.push_back({kDeviceFilterFeature, "root in a container may open any device of the host",
                    "use a kernel with CONFIG_CGROUP_BPF"});
@@ -323,6 +327,11 @@ absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::str
                                     pod.hostname.empty() ? "localhost" : pod.hostname,
                                     cgroups_.V2(Group(pod.uid, "head"))};
   if (Rootless()) words.emplace_back(user == nullptr ? "none" : UsesImages() ? "join" : "self");
+  if (pod.user_namespace) {
+    SKIFF_RETURN_IF_ERROR(CheckPodNamespaces(pod));
+    if (!pod_ids_.ok()) return pod_ids_.status();
+    words.push_back(absl::StrCat(pod_ids_->first_id, ",", pod_ids_->count));
+  }
   int pipe_fds[2];
   if (pipe2(pipe_fds, O_CLOEXEC) != 0) return ErrnoStatus(errno, "pipe");
   const UniqueFd reader(pipe_fds[0]);
@@ -468,6 +477,9 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
       place.dir + "/image", absl::StrCat(launch.image_id, "\n", container.image, "\n",
                                          FormatUser(launch.user), "\n", launch.stop_signal)));
   SKIFF_RETURN_IF_ERROR(WriteNewRecord(place.dir + "/program", launch.program.bytes()));
+  if (pod.user_namespace) {
+    SKIFF_RETURN_IF_ERROR(WriteNewRecord(place.dir + "/root-script", launch.root_script.bytes()));
+  }
   SKIFF_RETURN_IF_ERROR(
       WriteNewRecord(absl::StrCat(dir, "/", leaf, ".script"), launch.script.bytes()));
   SKIFF_ASSIGN_OR_RETURN(

@@ -28,6 +28,7 @@
 #include "runtime/linux/head_process.h"
 #include "runtime/linux/pid_limits.h"
 #include "runtime/linux/pod_cache.h"
+#include "runtime/linux/pod_users.h"
 #include "runtime/linux/shim_launcher.h"
 #include "runtime/rootless/id_mapping.h"
 #include "runtime/runtime.h"
@@ -159,7 +160,10 @@ class SandboxRuntime final : public Runtime {
   ShimLauncher launcher_;
   SeccompFilters filters_;
   std::optional<DeviceFilter> devices_;  // None: the kernel has none.
-  std::unique_ptr<Watching> watching_;   // Loop only.
+  // Constant after Init. The error says why pods cannot have user namespaces.
+  absl::StatusOr<PodIdRanges> pod_ids_ =
+      absl::FailedPreconditionError("only pods with an image can have a user namespace");
+  std::unique_ptr<Watching> watching_;  // Loop only.
   std::unique_ptr<DescriptorStreams> streams_;
   mutable Mutex mutex_;
   PodChanged listener_ ABSL_GUARDED_BY(mutex_);

@@ -22,7 +22,7 @@ pid_t clone_into(unsigned long flags, int group, int* born_inside) {
         set_tid, set_tid_size, cgroup;
   } how;
   memset(&how, 0, sizeof how);
-  how.exit_signal = SIGCHLD;
+  how.exit_signal = flags & CLONE_PARENT ? 0 : SIGCHLD; /* A sibling inherits the caller's. */
   if (group >= 0) {
     how.flags = flags | CLONE_INTO_CGROUP;
     how.cgroup = (unsigned long long)group;

@@ -36,6 +36,7 @@
 #include <unistd.h>
 
 #include "output.h"
+#include "pod_users.h"
 #include "record.h"
 
 enum { kMaxContainers = 64, kMessageMax = 8192, kMaxWords = 16, kRetryMillis = 1000 };
@@ -243,7 +244,10 @@ static pid_t spawn(char** args, const char* script, int ways[kWays][2], char* an
   }
   if (ready) {
     int group = open(args[7], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    pid = clone_into(strtoul(args[4], NULL, 10), group, &in_group);
+    unsigned long flags = strtoul(args[4], NULL, 10);
+    const int streams[] = {ways[kIn][0], ways[kOut][1], ways[kErr][1]};
+    pid = pod_users < 0 ? clone_into(flags, group, &in_group)
+                        : clone_with_pod_root(flags, group, script, streams, &shared_memory);
     if (pid == 0) become(script, ways);
     int error = errno;
     if (group >= 0) close(group);
@@ -604,7 +608,7 @@ static int boot(const char* dir, unsigned long flags, const char* hostname, cons
   pod_dir = dir;
   setsid();
   prctl(PR_SET_NAME, "skiff-head");
-  if (flags != 0 && unshare((int)flags) != 0) die("cannot make the pod's namespaces");
+  if (create_pod_namespaces(flags) != 0) die("cannot make the pod's namespaces");
   if (flags & CLONE_NEWNET) set_network_defaults();
   if (flags & CLONE_NEWIPC) {
     shared_memory = create_shared_memory(dir);
@@ -654,6 +658,7 @@ int main(int argc, char** argv) {
   if (argc == 2 && strcmp(argv[1], "enter") == 0) return admit_for_another();
   if (argc == 3 && strcmp(argv[1], "launcher") == 0) return run_launcher();
   if (argc >= 2 && strcmp(argv[1], "userns") == 0) return create_user_namespace(argc - 2, argv + 2);
+  if (argc == 4 && strcmp(argv[1], "pod-users") == 0) return probe_pod_users(argv[2], argv[3]);
   if (argc >= 4 && strcmp(argv[1], "guard") == 0) return guard_program(argv[2], argv + 3);
   if ((argc != 6 && argc != 7) || strcmp(argv[1], "pod") != 0) return 2;
   if (argc == 7) enter_user_namespace(argv[6]);

@@ -106,7 +106,8 @@ extern int rootless;
 int create_user_namespace(int count, char** words);
 
 /* Sets `rootless`. `how` is "join" for the user namespace that is standard input, "self" for a new
- * one in which the user keeps their IDs, or "none". Exits on failure. */
+ * one in which the user keeps their IDs, or "none". For root, it is instead the argument of
+ * reserve_pod_ids(). Exits on failure. */
 void enter_user_namespace(const char* how);
 
 /* Moves into a new user namespace that maps only the caller, to these IDs. 0, or -1 and errno. */

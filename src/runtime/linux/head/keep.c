@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "head.h"
+#include "pod_users.h"
 
 enum { kDevptsMagic = 0x1cd1 };
 
@@ -117,6 +118,7 @@ int fork_kept(int group, int space) {
   /* First, because either descriptor may have the number of kReport. */
   int entered = pid > 0 || in_group || group < 0 ? 0 : join_group(group);
   if (pid == 0 && entered == 0 && space >= 0) entered = setns(space, 0);
+  if (pid == 0 && entered == 0) entered = enter_pod_users();
   int saved = errno;
   int end = ends[pid > 0 ? 0 : 1];
   if (end != kReport && dup3(end, kReport, O_CLOEXEC) < 0) _exit(127);

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "head.h"
+#include "pod_users.h"
 
 static const uid_t kNobody = 65534;
 
@@ -84,10 +85,12 @@ pid_t start_pause(const char* dir) {
   struct {
     unsigned long long flags, pidfd, child_tid, parent_tid, exit_signal, stack, stack_size, tls;
   } how = {.flags = CLONE_NEWPID | CLONE_NEWNS, .exit_signal = SIGCHLD};
-  pid_t pid = (pid_t)syscall(SYS_clone3, &how, sizeof how);
+  pid_t pid = pod_users < 0 ? (pid_t)syscall(SYS_clone3, &how, sizeof how)
+                            : clone_in_pod_users(how.flags, -1);
   if (pid == 0) {
     close(ready[0]);
-    hold(dir, ready[1]);
+    /* A user namespace gives no right to search the host's directories. */
+    hold(pod_users < 0 ? dir : "/proc", ready[1]);
   }
   close(ready[1]);
   char done;

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "head.h"
+#include "pod_users.h"
 
 #ifndef AT_RECURSIVE
 #define AT_RECURSIVE 0x8000 /* linux/fcntl.h, which glibc's own fcntl.h cannot be combined with */
@@ -494,8 +495,10 @@ static int do_setns(char** w) {
   return result != 0 ? fail(w[0]) : 0;
 }
 
-/* setns-after-fork PATH: the child of "fork" enters this namespace once it is in its cgroup. */
+/* setns-after-fork PATH: the child of "fork" enters this namespace once it is in its cgroup, and
+ * then the pod's user namespace if there is one. */
 static int do_setns_after_fork(char** w) {
+  if (reopen_pod_users() != 0) return fail("the pod's user namespace");
   int fd = open(w[0], O_RDONLY | O_CLOEXEC);
   if (fd < 0) return fail(w[0]);
   if (is_own_namespace(fd, w[0])) return close(fd);
@@ -656,7 +659,8 @@ static int execute_file_system_step(const char* op, char** w, int n) {
   if (strcmp(op, "mask") == 0 && n == 1) return do_mask(w);
   if (strcmp(op, "readonly") == 0 && n == 1) return do_readonly(w);
   if (strcmp(op, "remount-ro") == 0 && n == 1) return do_remount_ro(w);
-  return say("a step that this head does not know");
+  int result = execute_pod_users_step(op, w, n, trees, problem, sizeof problem);
+  return result > 0 ? say("a step that this head does not know") : result;
 }
 
 static int execute(struct step* s) {

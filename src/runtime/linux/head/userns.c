@@ -5,6 +5,7 @@
  * the calling user, followed by COUNT subordinate IDs, and sends its descriptor to standard output,
  * which is a socket. */
 #define _GNU_SOURCE
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -16,6 +17,7 @@
 #include <unistd.h>
 
 #include "head.h"
+#include "pod_users.h"
 
 int rootless;
 
@@ -48,6 +50,10 @@ int become_only_user(unsigned uid, unsigned gid) {
 }
 
 void enter_user_namespace(const char* how) {
+  if (isdigit(how[0])) {
+    reserve_pod_ids(how);
+    return;
+  }
   rootless = 1;
   if (strcmp(how, "join") == 0 && setns(0, CLONE_NEWUSER) != 0) {
     die("cannot enter the user namespace");
