@@ -42,8 +42,9 @@ DiskUse MeasureDisk(const corev1::Pod& pod, const PodPlaces& places, runtime::Ru
   DiskUse out;
   for (const corev1::Volume& volume : pod.spec().volumes()) {
     if (!IsOnDisk(volume)) continue;
+    // The slash follows the link to a pod's own file system.
     out.volumes[volume.name()] =
-        runtime::DiskUsage(absl::StrCat(places.volumes_dir, "/", volume.name()));
+        runtime::DiskUsage(absl::StrCat(places.volumes_dir, "/", volume.name(), "/"));
   }
   for (const auto* list : {&pod.spec().init_containers(), &pod.spec().containers()}) {
     for (const corev1::Container& container : *list) {

@@ -18,6 +18,7 @@
 #include "api/validation/addresses.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "node/pod_disk.h"
 #include "node/volume_files.h"
 
 namespace skiff::node {
@@ -222,8 +223,9 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
   const bool is_inline =
       places.on_host && std::none_of(container.volume_mounts().begin(),
                                      container.volume_mounts().end(), ContainsResolvConf);
-  if (!is_inline && mkdir(places.files_dir.c_str(), 0755) != 0 && errno != EEXIST) {
-    return ErrnoStatus(errno, places.files_dir);
+  SKIFF_ASSIGN_OR_RETURN(const std::string dir, PlaceOnPodDisk(pod, places, places.files_dir));
+  if (!is_inline && mkdir(dir.c_str(), 0755) != 0 && errno != EEXIST) {
+    return ErrnoStatus(errno, dir);
   }
   const bool host = pod.spec().host_network();
   char machine_name[256] = "";
@@ -256,7 +258,7 @@ absl::StatusOr<std::vector<runtime::Mount>> MakePodFiles(const corev1::Pod& pod,
     if (is_inline) {
       mount.content = file.content;
     } else {
-      mount.source = absl::StrCat(places.files_dir, "/", file.name);
+      mount.source = absl::StrCat(dir, "/", file.name);
       SKIFF_RETURN_IF_ERROR(Write(mount.source, file.content));
     }
     out.push_back(std::move(mount));

@@ -17,6 +17,7 @@
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
 #include "node/pids_limit.h"
+#include "node/pod_disk.h"
 #include "node/pod_env.h"
 #include "node/pod_files.h"
 #include "node/volumes.h"
@@ -316,6 +317,7 @@ absl::StatusOr<runtime::ContainerSpec> MakeContainerSpec(const corev1::Pod& pod,
   out.working_dir = container.working_dir();
   for (const std::string& word : container.command()) out.command.push_back(Expand(word, out.env));
   for (const std::string& word : container.args()) out.args.push_back(Expand(word, out.env));
+  SKIFF_ASSIGN_OR_RETURN(out.scratch_dir, MakeScratchDir(pod, places, out.name, attempt));
   SKIFF_RETURN_IF_ERROR(AddMounts(pod, container, places, references, &out));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Mount> files,
                          MakePodFiles(pod, container, places));

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/pod_isolation.h"
 #include "node/pids_limit.h"
+#include "node/pod_disk.h"
 
 namespace skiff::node {
 namespace {
@@ -106,6 +107,9 @@ std::vector<UnmetRequest> UnmetIsolationOf(const corev1::Pod& pod,
   if (api::WantsUserNamespace(pod.spec())) {
     // Without root, a container's root is still not the host's.
     add(kPodUserNamespacesFeature, "the pod does not get its own user namespace", !rootless);
+  }
+  if (PodDiskBytes(pod) > 0) {
+    add(kDiskLimitsFeature, "a fast writer can overrun the ephemeral-storage limit", true);
   }
   return out;
 }

@@ -22,6 +22,7 @@
 #include "base/user_namespace.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "node/mounts.h"
+#include "node/pod_disk.h"
 #include "node/pod_token.h"
 #include "node/storage_references.h"
 #include "node/storage_volumes.h"
@@ -249,9 +250,13 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
     return source.host_path().path();
   }
   if (source.has_empty_dir()) {
+    std::string place = dir;
+    if (source.empty_dir().medium().empty()) {
+      SKIFF_ASSIGN_OR_RETURN(place, PlaceOnPodDisk(in.pod, in.places, dir));
+    }
     SKIFF_RETURN_IF_ERROR(
-        runtime::AsFileOwner([&] { return MakeEmptyDir(volume, dir, GroupOf(in.pod)); }));
-    return dir;
+        runtime::AsFileOwner([&] { return MakeEmptyDir(volume, place, GroupOf(in.pod)); }));
+    return place;
   }
   SKIFF_ASSIGN_OR_RETURN(const auto files, FilesOf(in, volume));
   if (!files) {
@@ -461,6 +466,7 @@ bool ShowsPodFields(const corev1::PodSpec& spec) {
 absl::Status RemoveVolumes(const std::string& dir) {
   if (access(dir.c_str(), F_OK) != 0 && errno == ENOENT) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(RemoveStaging(dir));
+  SKIFF_RETURN_IF_ERROR(RemovePodDisk(dir));
   // RemoveTree never enters a mount. Most pods have none, and need no look at the mount table.
   if (runtime::RemoveTree(dir).ok()) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(UnmountBelow(dir));

@@ -33,6 +33,18 @@ class Debug(KubectlTest):
         eventually(lambda: "terminated" in self.status("watched")[1]["state"])
         self.assertNotIn("sleep", self.kubectl("logs", "watched", "-c", "apart")[0])
 
+    def test_a_pod_with_a_user_namespace(self):
+        mapped = image.pod("mapped", "exec sleep 4321")
+        mapped["spec"]["hostUsers"] = False
+        self.create(mapped)
+        look = "ps; cat /proc/self/uid_map; busybox stat -Lc owner=%u:%g /dev/stdin; exit\n"
+        for words in self.debug("-it", "mapped", "--target=main"), ("exec", "-it", "mapped"):
+            shell = self.terminal(*words, "--", "sh")
+            shell.read(until="If you don't see a command prompt" if "debug" in words else "# ")
+            shell.type(look)
+            shell.end()
+            self.assertRegex(shell.said, r"(?s)\b1 .*sleep 4321.* 0 +\d{5,} +65536.*owner=0:5")
+
     def test_the_end_of_the_input_ends_the_visit(self):
         self.create(image.pod("quiet"))
         self.kubectl(*self.debug("-i", "quiet", "-c", "look"), "--", "cat", given=b"hi\n")

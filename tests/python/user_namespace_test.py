@@ -4,7 +4,8 @@ import pathlib
 import subprocess
 import unittest
 
-from real_pods import RealPodTest, main, output_of, pod, shell, write_images
+import support
+from real_pods import BUSYBOX, RealPodTest, output_of, pod, shell, write_images
 from skiff import Cluster
 from support import SKIFF, eventually, temporary_directory
 
@@ -43,7 +44,7 @@ class UserNamespaces(RealPodTest):
             self.assertEqual((zero, count), ("0", "65536"))
             first_ids.add(int(first))
             pid = processes_of(first)[0]
-            listed = subprocess.check_output(["lsns", "-rn", "-p", pid, "-o", "TYPE,ONS"], text=True)
+            listed = subprocess.check_output(["lsns", "-rnp", pid, "-o", "TYPE,ONS"], text=True)
             owners = dict(line.split() for line in listed.splitlines())
             user = str(os.stat(f"/proc/{pid}/ns/user").st_ino)
             for space in "mnt", "pid", "net", "ipc", "uts", "cgroup":
@@ -61,7 +62,8 @@ class UserNamespaces(RealPodTest):
                    {"name": "key", "secret": {"secretName": "key", "defaultMode": 0o400}}]
         name = self.running(mounted(SLEEP, "host", "disk", "ram", "key"), volumes=volumes)
         self.assertEqual(inside(self.cluster, name, """
-            stat -Lc %u:%g / /bin/busybox /dev /dev/null /dev/shm /etc/hosts /key/k /disk /ram | uniq
+            stat -Lc %u:%g / /bin/busybox /dev /dev/null /dev/shm /etc/hosts /key/k /disk /ram |
+              uniq
             stat -c %u:%g /seeded; cat /key/k; echo; rm /seeded/seed; mkdir /new
             for d in /new /host /disk /ram; do touch $d/f; chown 7:8 $d/f; stat -c %u:%g $d/f; done
             """), ["0:0", "1000:2000", "hush", *["7:8"] * 4])
@@ -83,7 +85,8 @@ class UserNamespaces(RealPodTest):
             name = self.start(mounted(script, "disk", tty=tty), hostUsers=False,
                               securityContext=security, volumes=[{"name": "disk", "emptyDir": {}}])
             self.assertEqual(" ".join(output_of(self.cluster, name)).split(),
-                             ["1000", "2000", "CapEff:", "0000000000000400", "1", "77", "0", "65535"])
+                             ["1000", "2000", "CapEff:", f"{1 << 10:016x}", "1", "77", "0",
+                              "65535"])
             status = self.cluster.get("pod", name)["status"]["containerStatuses"][0]
             self.assertEqual(status["state"]["terminated"]["message"], "bye\n")
 
@@ -123,7 +126,7 @@ class UserNamespaces(RealPodTest):
 
 
 class ConfiguredIds(unittest.TestCase):
-    """Each test mounts its own /etc/subuid, in the mount namespace that main() has entered."""
+    """Each test mounts its own /etc/subuid, in the program's mount namespace."""
 
     def open(self, subuid):
         self.directory = pathlib.Path(temporary_directory(self.addCleanup))
@@ -157,9 +160,12 @@ class ConfiguredIds(unittest.TestCase):
         cluster.create(pod("mapped", shell("true"), hostUsers=False))
         cluster.create(pod("plain", shell("echo ran")))
         self.assertEqual(output_of(cluster, "plain"), ["ran"])
-        eventually(lambda: "/etc/subuid" in cluster.get("pod", "mapped")["status"].get("message", ""))
+        eventually(lambda: "/etc/subuid" in str(cluster.get("pod", "mapped")["status"]))
+        self.assertEqual(cluster.get("pod", "mapped")["status"]["reason"], "HostLimitation")
         self.assertIn("pod-user-namespaces", [one.feature for one in cluster.host_limitations()])
 
 
 if __name__ == "__main__":
-    main()
+    support.require(BUSYBOX, "lsns", "pgrep", root=True)
+    support.isolate(mounts=True)
+    support.main()

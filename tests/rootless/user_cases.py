@@ -312,6 +312,15 @@ class Limitations(Case):
                       self.rejection(annotated(pod("strict", "true", limit), strict="true")))
         self.assertEqual(self.output("lenient", "echo ran", limit), "ran\n")
 
+    def test_isolation_that_needs_root_is_reported_or_rejected(self):
+        self.open()
+        self.start("shared", "exec sleep 1000", hostUsers=False)
+        self.assertIn("all containers share one user namespace", self.condition("shared"))
+        disk = {"resources": {"limits": {"ephemeral-storage": "16Mi"}}}
+        why = self.rejection(annotated(pod("p", "true", disk, hostUsers=False), strict="true"))
+        self.assertIn("does not get its own user namespace", why)
+        self.assertIn("can overrun the ephemeral-storage limit", why)
+
     def test_a_rejected_replica_is_not_replaced_at_once(self):
         cluster = self.open(strict=True)
         template = pod("web", "exec sleep 1000", {"resources": {"limits": {"cpu": "1"}}},

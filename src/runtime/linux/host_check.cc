@@ -18,6 +18,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "runtime/linux/bounded_disk.h"
 #include "runtime/linux/cgroup.h"
 #include "runtime/linux/devices.h"
 #include "runtime/linux/pod_users.h"
@@ -167,9 +168,12 @@ std::vector<CheckResult> CheckIsolation() {
   // The default data directory is below /var/lib.
   const absl::StatusOr<PodIdRanges> ids = ProbePodUsers("/var/lib");
   const MissingFeature users = MissingPodUsers(ids.status());
-  return {Check("pod user namespaces", ids.ok(),
-                ids.ok() ? absl::StrCat("IDs for ", ids->count, " pods") : users.detail,
-                users.remedy)};
+  const std::optional<MissingFeature> disks = MissingBoundedDisks();
+  return {
+      Check("pod user namespaces", ids.ok(),
+            ids.ok() ? absl::StrCat("IDs for ", ids->count, " pods") : users.detail, users.remedy),
+      Check("disk limits", !disks, disks ? disks->detail : "loop devices and mke2fs",
+            disks ? disks->remedy : "")};
 }
 
 }  // namespace skiff::runtime

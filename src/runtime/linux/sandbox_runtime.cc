@@ -25,6 +25,7 @@
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/linux/attempt_state.h"
+#include "runtime/linux/bounded_disk.h"
 #include "runtime/linux/head_process.h"
 #include "runtime/linux/missing_limits.h"
 #include "runtime/linux/mounts.h"
@@ -32,6 +33,7 @@
 #include "runtime/linux/pod_process.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
+#include "runtime/linux/scratch_dir.h"
 #include "runtime/rootless/launch.h"
 #include "runtime/signals.h"
 #include "runtime/sysctls.h"
@@ -132,6 +134,14 @@ absl::Status CheckTexts(const ContainerSpec& container) {
   return absl::OkStatus();
 }
 
+absl::Status WriteScripts(const std::string& attempt_dir, const Launch& launch) {
+  SKIFF_RETURN_IF_ERROR(WriteNewRecord(attempt_dir + "/program", launch.program.bytes()));
+  if (const std::string& root = launch.root_script.bytes(); !root.empty()) {
+    SKIFF_RETURN_IF_ERROR(WriteNewRecord(attempt_dir + "/root-script", root));
+  }
+  return WriteNewRecord(attempt_dir + ".script", launch.script.bytes());
+}
+
 absl::Status RestrictDevices(const DeviceFilter& usual, const ContainerSpec& container,
                              const std::string& group) {
   if (container.devices.empty()) return usual.Attach(group);
@@ -192,6 +202,7 @@ absl::Status SandboxRuntime::Init() {
 std::vector<MissingFeature> SandboxRuntime::MissingFeatures() const {
   std::vector<MissingFeature> out = MissingLimits(cgroups_);
   if (!pod_ids_.ok()) out.push_back(MissingPodUsers(pod_ids_.status()));
+  if (auto disks = MissingBoundedDisks()) out.push_back(*std::move(disks));
   if (UsesImages() && !Rootless() && !devices_) {
     out.push_back({kDeviceFilterFeature, "root in a container may open any device of the host",
                    "use a kernel with CONFIG_CGROUP_BPF"});
@@ -454,6 +465,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
   const std::string termination = absl::StrCat(place.dir, "/termination");
   SKIFF_RETURN_IF_ERROR(WriteNewRecord(termination, ""));
   chmod(termination.c_str(), 0666);
+  SKIFF_RETURN_IF_ERROR(LinkScratchDir(place.dir, container.scratch_dir));
   const std::string log =
       absl::StrCat(pod.log_dir, "/", container.name, "/", container.attempt, ".log");
   if (container.message_from_log) SKIFF_RETURN_IF_ERROR(WriteNewRecord(place.dir + "/log", log));
@@ -476,12 +488,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
   SKIFF_RETURN_IF_ERROR(WriteNewRecord(
       place.dir + "/image", absl::StrCat(launch.image_id, "\n", container.image, "\n",
                                          FormatUser(launch.user), "\n", launch.stop_signal)));
-  SKIFF_RETURN_IF_ERROR(WriteNewRecord(place.dir + "/program", launch.program.bytes()));
-  if (pod.user_namespace) {
-    SKIFF_RETURN_IF_ERROR(WriteNewRecord(place.dir + "/root-script", launch.root_script.bytes()));
-  }
-  SKIFF_RETURN_IF_ERROR(
-      WriteNewRecord(absl::StrCat(dir, "/", leaf, ".script"), launch.script.bytes()));
+  SKIFF_RETURN_IF_ERROR(WriteScripts(place.dir, launch));
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,
       OrderHead(dir,
@@ -631,7 +638,8 @@ int64_t SandboxRuntime::WrittenBytes(const std::string& pod_uid, const std::stri
   const auto attempts = LatestAttempts(Dir(pod_uid));
   const auto it = attempts.find(container);
   if (it == attempts.end()) return 0;
-  return DiskUsage(absl::StrCat(Dir(pod_uid), "/", container, ".", it->second));
+  const std::string dir = absl::StrCat(Dir(pod_uid), "/", container, ".", it->second);
+  return DiskUsage(dir) + ScratchBytes(dir);
 }
 
 absl::Status SandboxRuntime::RemovePod(const std::string& pod_uid) {
@@ -654,6 +662,7 @@ absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
       if (rmdir(work.c_str()) != 0) SKIFF_RETURN_IF_ERROR(discarded_->Add(work));
       continue;
     }
+    KeepTerminationMessage(base);
     SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/upper"));
     SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/work"));
     SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/volumes"));
