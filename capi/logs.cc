@@ -51,6 +51,23 @@ skiff_code skiff_logs(skiff_cluster* cluster, const char* name_space, const char
   });
 }
 
+skiff_code skiff_logs_select(skiff_cluster* cluster, const char* name_space, const char* pod,
+                             const char* container, int stream, char** data, size_t* size,
+                             skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("data", data)}));
+    if (stream != SKIFF_OUTPUT_STDOUT && stream != SKIFF_OUTPUT_STDERR) {
+      return absl::InvalidArgumentError("the argument `stream` must be 1 or 2");
+    }
+    SKIFF_ASSIGN_OR_RETURN(skiff::LogQuery query, Query(cluster, name_space, pod, container, 0));
+    (stream == SKIFF_OUTPUT_STDOUT ? query.omit_stderr : query.omit_stdout) = true;
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, cluster->cluster->Logs(query));
+    *data = skiff::capi::CopyOut(text);
+    if (size != nullptr) *size = text.size();
+    return absl::OkStatus();
+  });
+}
+
 skiff_code skiff_logs_follow(skiff_cluster* cluster, const char* name_space, const char* pod,
                              const char* container, int64_t offset_bytes, skiff_data_fn on_data,
                              skiff_end_fn on_end, void* context, skiff_log_stream** stream,

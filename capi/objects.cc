@@ -53,6 +53,7 @@ std::string ToJson(const skiff::JobResult& result) {
     row.Member("reason") = JsonValue::String(container.reason);
     row.Member("message") = JsonValue::String(container.message);
   }
+  if (!result.cause.empty()) out.Member("cause") = JsonValue::String(result.cause);
   return out.ToString();
 }
 

@@ -444,6 +444,11 @@ SKIFF_API skiff_code skiff_logs(skiff_cluster* cluster, const char* name_space, 
                                 const char* container, int64_t offset_bytes, char** data,
                                 size_t* size, skiff_error** error);
 
+/* As skiff_logs, for only standard output (`stream` 1) or standard error (2). */
+SKIFF_API skiff_code skiff_logs_select(skiff_cluster* cluster, const char* name_space,
+                                       const char* pod, const char* container, int stream,
+                                       char** data, size_t* size, skiff_error** error);
+
 /* Called with output as it comes; `data`, `size` bytes, lives during the call. */
 typedef void (*skiff_data_fn)(void* context, const char* data, size_t size);
 
@@ -519,11 +524,58 @@ SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_sp
  * calls below, in skiff_wait_job, and as "job/NAME" in skiff_logs. `image` NULL or "": the command
  * is a program of the node. `command` ends with NULL; NULL is the image's. `options` (may be NULL)
  * is a JSON object with any of "env" and "annotations" (objects of strings), "cpu" and "memory"
- * (quantities, both request and limit), "timeoutMs" (then the Job is stopped and fails) and "name".
- * A simulated container ends at once unless annotations say otherwise. Errors as skiff_create. */
+ * (quantities, both request and limit), "timeoutMs" (then the Job is stopped and fails), "name",
+ * and the other options of docs/run.md. A simulated container ends at once unless annotations say
+ * otherwise. Errors as skiff_create. */
 SKIFF_API skiff_code skiff_job_run(skiff_cluster* cluster, const char* name_space,
                                    const char* image, const char* const* command,
                                    const char* options, char** name, skiff_error** error);
+
+/* An input file of a Job, or with `path` NULL its standard input. */
+typedef struct skiff_input {
+  const char* path;
+  const void* data;
+  size_t size;
+} skiff_input;
+#define SKIFF_MAX_INPUT_BYTES (32 * 1024 * 1024)
+
+/* As skiff_job_run, with inputs, which are stored before it returns. INVALID: together they exceed
+ * SKIFF_MAX_INPUT_BYTES. */
+SKIFF_API skiff_code skiff_job_run_with(skiff_cluster* cluster, const char* name_space,
+                                        const char* image, const char* const* command,
+                                        const char* options, const skiff_input* inputs,
+                                        size_t input_count, char** name, skiff_error** error);
+
+typedef enum skiff_output_kind {
+  SKIFF_OUTPUT_STDOUT = 1,
+  SKIFF_OUTPUT_STDERR = 2,
+  SKIFF_OUTPUT_FILE = 3,
+  SKIFF_OUTPUT_FILE_ERROR = 4 /* `data` says why the file was not returned. */
+} skiff_output_kind;
+/* `path` is "" for a stream. It and `data`, which a zero byte follows, live during the call. */
+typedef void (*skiff_output_fn)(void* context, skiff_output_kind kind, const char* path,
+                                const char* data, size_t size);
+
+/* Waits as skiff_job_result does, and then calls `on_output` on this thread for both streams and
+ * each file of the option "outputs". `result` may be NULL; for a failed Job it has a "cause". */
+SKIFF_API skiff_code skiff_job_collect(skiff_cluster* cluster, const char* name_space,
+                                       const char* name, int64_t timeout_ms,
+                                       skiff_output_fn on_output, void* context, char** result,
+                                       skiff_error** error);
+
+/* For bindings that reach a cluster over HTTP: `*requests` gets what skiff_job_run_with would send,
+ * one JSON text a line. The first is the Job. If more follow, they are Secrets to create, with
+ * ${JOB_NAME} and ${JOB_UID} replaced, and last a merge patch that starts the Job. `target` is
+ * "skiff", "simulated" or "kubernetes". UNSUPPORTED: the target lacks an option. */
+SKIFF_API skiff_code skiff_job_plan(const char* target, const char* image,
+                                    const char* const* command, const char* options,
+                                    const skiff_input* inputs, size_t input_count, char** requests,
+                                    skiff_error** error);
+
+/* For the same bindings: `*json` gets {"cause","message"} for a failed Job, from its JSON, that of
+ * its last failed pod (or NULL) and the result's reason. An empty message leaves the Job's own. */
+SKIFF_API skiff_code skiff_job_explain(const char* job, const char* last_pod, const char* reason,
+                                       char** json, skiff_error** error);
 
 /* As skiff_create, for a Job that the caller will wait for. With the runtime "process", containers
  * need no image. On a virtual clock, simulated containers end at once, unless the Job has a

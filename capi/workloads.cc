@@ -1,9 +1,8 @@
-#include "api/json_value.h"
 #include "base/status.h"
 #include "capi/internal.h"
+#include "capi/run_options.h"
 #include "skiff/jobs.h"
 
-using skiff::api::JsonValue;
 using skiff::capi::Check;
 using skiff::capi::CopyOut;
 using skiff::capi::Guard;
@@ -19,46 +18,6 @@ namespace {
 
 // An output that is handed over only once every other one has been allocated.
 using PendingOutput = std::unique_ptr<char, decltype(&std::free)>;
-
-absl::StatusOr<std::vector<std::string>> CommandWords(const char* const* command) {
-  std::vector<std::string> words;
-  for (; command != nullptr && *command != nullptr; ++command) {
-    SKIFF_RETURN_IF_ERROR(Check({Text("command", *command)}));
-    words.emplace_back(*command);
-  }
-  return words;
-}
-
-bool ReadRunOption(const std::string& key, const JsonValue& value, skiff::RunOptions* out) {
-  const bool number = value.type() == JsonValue::Type::kNumber;
-  if (key == "env" || key == "annotations") {
-    for (const auto& [name, text] : value.entries()) {
-      if (!text.is_string()) return false;
-      (key == "env" ? out->env : out->annotations)[name] = text.text();
-    }
-    return value.is_object();
-  }
-  if (key == "timeoutMs") return number && absl::ParseDuration(value.text() + "ms", &out->timeout);
-  if (key != "cpu" && key != "memory" && key != "name") return false;
-  (key == "cpu" ? out->cpu : key == "memory" ? out->memory : out->name) = value.text();
-  return number || value.is_string();
-}
-
-absl::Status ReadRunOptions(const std::string& json, skiff::RunOptions* out) {
-  if (json.empty()) return absl::OkStatus();
-  const auto options = JsonValue::Parse(json);
-  if (!options.ok()) return skiff::Annotate(options.status(), "the argument `options`");
-  if (!options->is_object()) {
-    return absl::InvalidArgumentError("the argument `options` must be a JSON object");
-  }
-  for (const auto& [key, value] : options->entries()) {
-    if (ReadRunOption(key, value, out)) continue;
-    return absl::InvalidArgumentError(
-        "the argument `options`: \"" + key +
-        "\" has the wrong type, or is not one of env, cpu, memory, timeoutMs, name, annotations");
-  }
-  return absl::OkStatus();
-}
 
 absl::StatusOr<skiff::Job> JobHandle(skiff_cluster* cluster, const char* name_space,
                                      const char* name) {
@@ -136,19 +95,7 @@ skiff_code skiff_exec(skiff_cluster* cluster, const char* name_space, const char
 skiff_code skiff_job_run(skiff_cluster* cluster, const char* name_space, const char* image,
                          const char* const* command, const char* options, char** name,
                          skiff_error** error) {
-  return Guard(error, [&]() -> absl::Status {
-    SKIFF_RETURN_IF_ERROR(
-        Check({Whole(cluster), OptionalText("name_space", name_space), OptionalText("image", image),
-               OptionalText("options", options), Pointer("name", name)}));
-    skiff::RunOptions run;
-    run.name_space = OrDefault(name_space);
-    run.image = OrEmpty(image);
-    SKIFF_ASSIGN_OR_RETURN(run.command, CommandWords(command));
-    SKIFF_RETURN_IF_ERROR(ReadRunOptions(OrEmpty(options), &run));
-    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, cluster->cluster->Run(run));
-    *name = CopyOut(job.name());
-    return absl::OkStatus();
-  });
+  return skiff_job_run_with(cluster, name_space, image, command, options, nullptr, 0, name, error);
 }
 
 skiff_code skiff_job_start(skiff_cluster* cluster, const char* manifest, const char* name_space,

@@ -189,6 +189,9 @@ struct LogQuery {
   bool previous = false;
   std::optional<int64_t> tail_lines;
   int64_t offset_bytes = 0;  // Where in the container's output to begin: resumes after a break.
+  // Leave out what the container wrote to one of its streams.
+  bool omit_stdout = false;
+  bool omit_stderr = false;
 };
 
 struct ContainerResult {
@@ -205,6 +208,8 @@ struct JobResult {
   std::string message;
   std::vector<ContainerResult>
       containers;  // Of every pod of the job that still exists, oldest first.
+  // Why it failed: "ExitCode", "OutOfMemory", "CommandNotFound"... (docs/run.md). Empty on success.
+  std::string cause = {};
 };
 
 enum class PatchType {
@@ -239,6 +244,33 @@ struct RunOptions {
   std::string name = {};  // Empty: one is generated.
   std::string name_space = "default";
   std::map<std::string, std::string> annotations = {};  // Of the pod.
+
+  // docs/run.md describes the rest. Relative paths start at the working directory.
+  std::map<std::string, std::string> files = {};  // Path and content; with stdin, 32 MiB at most.
+  std::optional<std::string> stdin_data = {};
+  std::vector<std::string> outputs = {};  // Files and directories, for JobOutput::files.
+  std::string workdir = {};               // Empty: /work if a path is relative, or the image's.
+  std::string user = {};                  // "UID" or "UID:GID".
+  std::map<std::string, std::string> labels = {};  // Of the Job and its pods.
+  // By mount point: "claim:NAME", "secret:NAME", "configmap:NAME" or a path of the node, each with
+  // an optional ":ro".
+  std::map<std::string, std::string> volumes = {};
+  std::vector<std::string> secrets = {};  // Their keys become environment variables.
+  std::vector<std::string> pull_secrets = {};
+  int gpus = 0;
+  std::string gpu_resource = "nvidia.com/gpu";
+  std::string disk = {};  // A quantity that limits written files and logs.
+  int pids = 0;           // Limits processes and threads.
+  // Limits each attempt, counted from the start of its container.
+  absl::Duration run_timeout = absl::InfiniteDuration();
+  int retries = 0;
+  absl::Duration ttl = absl::InfiniteDuration();  // Deletes the Job this long after it has ended.
+  bool network = true;
+  bool user_namespace = false;
+  bool strict = false;  // Fails where the host cannot enforce a limit.
+  std::string queue = {};
+  int priority = 0;
+  std::string queue_user = {};
 };
 
 class Job;  // skiff/jobs.h

@@ -4,6 +4,10 @@
 //   auto done = job->Result(absl::Minutes(1));  // done->succeeded, done->output
 #pragma once
 
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -15,6 +19,11 @@ namespace skiff {
 
 struct JobOutput : JobResult {
   std::string output;  // The log of the last container; empty if it has none.
+  std::string out;     // The part of it that went to standard output,
+  std::string err;     // and to standard error.
+  // By path: the content of each output file, and why the other outputs were not returned.
+  std::map<std::string, std::string> files;
+  std::map<std::string, std::string> file_errors;
 };
 
 // A handle to a Job. It holds only the name, so it may be copied, and any thread may use it while
@@ -25,12 +34,13 @@ class SKIFF_EXPORT Job {
       : cluster_(cluster), ref_{"jobs.batch", std::move(name_space), std::move(name)} {}
 
   const std::string& name() const { return ref_.name; }
+  const ObjectRef& ref() const { return ref_; }
 
   // Waits for the Job to end, as Cluster::FinishJob does.
   absl::StatusOr<JobResult> Wait(absl::Duration timeout) const {
     return cluster_->FinishJob(ref_, timeout);
   }
-  // As Wait, and also reads the log.
+  // As Wait, and also reads the log and the output files.
   absl::StatusOr<JobOutput> Result(absl::Duration timeout) const;
   // Stops the Job's pods and waits until they have ended. The result has the reason "Cancelled",
   // unless the Job had already ended.
@@ -42,5 +52,31 @@ class SKIFF_EXPORT Job {
   Cluster* cluster_;
   ObjectRef ref_;
 };
+
+// Runs a Job for each item that `next` returns, until it returns nothing. At most `max_in_flight`
+// Jobs exist at a time. `on_result` gets each result, or the error of that item, in the order of
+// the items; the Job is deleted before. Blocks, and calls both functions on the caller's thread.
+inline void MapJobs(Cluster* cluster, const std::function<std::optional<RunOptions>()>& next,
+                    const std::function<void(absl::StatusOr<JobOutput>)>& on_result,
+                    size_t max_in_flight = 8) {
+  std::deque<absl::StatusOr<Job>> jobs;
+  for (bool more = true; more || !jobs.empty();) {
+    if (more && (jobs.empty() || jobs.size() < max_in_flight)) {
+      const std::optional<RunOptions> item = next();
+      more = item.has_value();
+      if (more) jobs.push_back(cluster->Run(*item));
+      continue;
+    }
+    const absl::StatusOr<Job> job = std::move(jobs.front());
+    jobs.pop_front();
+    if (!job.ok()) {
+      on_result(job.status());
+      continue;
+    }
+    absl::StatusOr<JobOutput> result = job->Result(absl::InfiniteDuration());
+    cluster->Delete(job->ref()).IgnoreError();  // The result matters more than the cleanup.
+    on_result(std::move(result));
+  }
+}
 
 }  // namespace skiff

@@ -28,6 +28,8 @@ struct LogOptions {
   std::optional<int64_t> tail_lines;
   std::optional<int64_t> limit_bytes;
   int64_t offset_bytes = 0;  // Skip that much of what would be sent: resumes a broken stream.
+  bool omit_stdout = false;
+  bool omit_stderr = false;
 };
 
 struct LogSink {

@@ -8,6 +8,7 @@
 #include "api/conditions.h"
 #include "api/same.h"
 #include "api/time.h"
+#include "client/run_protocol.h"
 #include "controllers/job_pods.h"
 #include "controllers/pod_template.h"
 
@@ -16,6 +17,8 @@ namespace {
 
 // What the API server keeps of a generateName.
 constexpr size_t kMaxGenerateName = 58;
+// How long a client of `run` may take to store a Job's inputs.
+constexpr absl::Duration kLongestUpload = absl::Minutes(10);
 
 const batchv1::JobCondition* Find(const batchv1::Job& job, const std::string& type) {
   for (const batchv1::JobCondition& condition : job.status().conditions()) {
@@ -142,6 +145,11 @@ class Round {
       return End(/*success=*/false, "DeadlineExceeded",
                  "Job was active longer than specified deadline");
     }
+    if (IsUploadAbandoned()) {
+      if (!status_->has_start_time()) *status_->mutable_start_time() = api::MakeTime(observed_.now);
+      return End(/*success=*/false, "InputsIncomplete",
+                 "The client that created the Job did not store all of its inputs");
+    }
     const int failed = failed_indexes_.size();
     if (per_index_ && job_.spec().has_max_failed_indexes() &&
         failed > job_.spec().max_failed_indexes()) {
@@ -184,6 +192,16 @@ class Round {
     return false;
   }
 
+  bool IsUploadAbandoned() {
+    const metav1::ObjectMeta& meta = job_.metadata();
+    if (!job_.spec().suspend() || meta.annotations().count(client::kRunUploadingAnnotation) == 0) {
+      return false;
+    }
+    const absl::Time deadline = api::ToAbsl(meta.creation_timestamp()) + kLongestUpload;
+    if (observed_.now < deadline) plan_.WakeAt(deadline);
+    return observed_.now >= deadline;
+  }
+
   void End(bool success, const std::string& reason, const std::string& message) {
     ending_ = Ending{success, reason, message};
   }
@@ -196,8 +214,24 @@ class Round {
   }
 
   void StopActive() {
-    for (const api::ObjectPtr& pod : active_) Remove(pod);
-    active_.clear();
+    for (const api::ObjectPtr& pod : std::exchange(active_, {})) {
+      if (client::IsRunPod(pod->meta()) && Typed(pod).status().phase() == "Running") {
+        Expire(pod);
+      } else {
+        Remove(pod);
+      }
+    }
+  }
+
+  // A pod of `run` is stopped by a deadline that has passed, because deleting it would delete its
+  // log and exit code. It stays active, and is counted once its kubelet has failed it.
+  void Expire(const api::ObjectPtr& pod) {
+    active_.push_back(pod);
+    expiring_.insert(pod->meta().name());
+    if (Typed(pod).spec().active_deadline_seconds() == 1) return;
+    auto changed = pod->CopyAs<corev1::Pod>();
+    changed->mutable_spec()->set_active_deadline_seconds(1);
+    plan_.writes.push_back(client::Write::Update(std::move(changed)));
   }
 
   // Removed because there are too many: they did not fail, so they go uncounted.
@@ -360,6 +394,7 @@ class Round {
     for (const api::ObjectPtr& object : pods_) {
       const std::string& name = object->meta().name();
       if (!IsTracked(object) || released_.contains(name) || held.contains(name)) continue;
+      if (expiring_.contains(name)) continue;
       const corev1::Pod& pod = Typed(object);
       const bool failed_itself = HasFailed(pod, job_);
       if (!HasSucceeded(pod) && !failed_itself && !last) continue;
@@ -522,6 +557,7 @@ class Round {
   std::vector<api::ObjectPtr> active_;
   std::vector<api::ObjectPtr> to_delete_;
   std::set<std::string> released_;
+  std::set<std::string> expiring_;
   IndexSet done_;
   IndexSet failed_indexes_;
   IndexSet created_indexes_;

@@ -24,6 +24,20 @@ namespace {
 constexpr size_t kChunk = 64 << 10;
 // So much may be on its way to the reader.
 constexpr size_t kMostOnTheWay = 1 << 20;
+// How long a followed log stays open for a status that cannot be written.
+constexpr absl::Duration kLongestWaitForStatus = absl::Seconds(10);
+
+// Clients read the pod's status when a followed log ends, so the log ends only after that status
+// has the container's exit.
+bool AwaitsExitStatus(const PodRecord& pod, const std::string& container, int attempt) {
+  if (pod.object == nullptr || pod.gone || pod.removed) return false;
+  const auto& typed = pod.object->As<corev1::Pod>();
+  const corev1::ContainerStatus* status = api::FindContainerStatus(typed, container);
+  if (IsTerminal(typed)) return false;
+  if (status == nullptr || status->restart_count() < attempt) return true;
+  if (status->restart_count() > attempt || status->state().has_terminated()) return false;
+  return status->state().has_running() || !status->last_state().has_terminated();
+}
 
 // A simulated container without output has no log file, but a follower needs one to watch.
 void CreateMissingLog(const std::string& path) {
@@ -173,6 +187,8 @@ class Follower : public std::enable_shared_from_this<Follower> {
   void Render(absl::string_view raw, std::string* out) {
     LogLine line;
     if (!ParseLogLine(raw, &line)) return;
+    const bool is_stderr = raw.substr(line.time.size() + 1, 6) == "stderr";
+    if (is_stderr ? options_.omit_stderr : options_.omit_stdout) return;
     if (options_.since) {
       const auto time = api::ParseTime(line.time);
       if (time.ok() && *time < *options_.since) return;
@@ -306,8 +322,12 @@ void ContainerLogs::Stream(
     const std::string path =
         absl::StrCat(node_.workers.PlacesOf(object->meta().uid(), *pod).log_dir, "/",
                      options.container, "/", attempt, ".log");
-    const bool ended = options.previous || state->phase != runtime::ContainerPhase::kRunning;
     if (options.follow && !pod->runtime->RunsProcesses()) CreateMissingLog(path);
+    const bool unreported = options.follow && state->phase == runtime::ContainerPhase::kExited &&
+                            AwaitsExitStatus(*pod, options.container, attempt) &&
+                            access(path.c_str(), F_OK) == 0;
+    const bool ended =
+        options.previous || (state->phase != runtime::ContainerPhase::kRunning && !unreported);
     auto follower =
         std::make_shared<Follower>(node_.loop, uv_loop_, path, options, reply_on, std::move(sink));
     answer(std::make_unique<FollowerHandle>(node_.loop, follower));
@@ -317,6 +337,7 @@ void ContainerLogs::Stream(
           {options.container, attempt, [weak = std::weak_ptr<Follower>(follower)] {
              if (const auto live = weak.lock()) live->Ended();
            }});
+      EndFollowers(object->meta().uid(), *pod);
     }
   });
 }
@@ -370,10 +391,16 @@ void ContainerLogs::Rotate() {
 void ContainerLogs::EndFollowers(const std::string& uid, const PodRecord& pod) {
   const auto it = followers_.find(uid);
   if (it == followers_.end()) return;
-  std::erase_if(it->second, [&](const LogFollower& follower) {
+  std::erase_if(it->second, [&](LogFollower& follower) {
     const runtime::ContainerState* state = FindContainer(pod.state, follower.container);
     const bool over = state == nullptr || state->attempt > follower.attempt ||
                       state->phase == runtime::ContainerPhase::kExited;
+    if (over && AwaitsExitStatus(pod, follower.container, follower.attempt)) {
+      if (!std::exchange(follower.awaits_status, true)) {
+        node_.loop->PostAfter(kLongestWaitForStatus, follower.ended);
+      }
+      return false;
+    }
     if (over) follower.ended();
     return over;
   });

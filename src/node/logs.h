@@ -29,7 +29,7 @@ class ContainerLogs {
       absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<client::LogStream>>) &&> started);
   // Rotates the logs that have grown too large.
   void Rotate();
-  // Ends the streams of the pod's containers that have exited.
+  // Ends the streams of the pod's containers that have exited, once its status says so.
   void EndFollowers(const std::string& uid, const PodRecord& pod);
 
  private:
@@ -37,6 +37,7 @@ class ContainerLogs {
     std::string container;
     int attempt;
     std::function<void()> ended;
+    bool awaits_status = false;
   };
 
   const NodeContext& node_;

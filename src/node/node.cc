@@ -19,6 +19,7 @@
 #include "node/pod_spec.h"
 #include "node/pod_start_queue.h"
 #include "node/resize.h"
+#include "node/run_files.h"
 #include "node/storage_references.h"
 #include "node/storage_volumes.h"
 #include "node/volumes.h"
@@ -456,6 +457,7 @@ void Node::CountEnds(Pod& pod) {
 
 void Node::Sync(const std::string& uid) {
   const PodPtr pod = Find(uid);
+  if (pod != nullptr) logs_.EndFollowers(uid, *pod);
   if (pod == nullptr || !running_ || pod->busy) return;  // At its end the action comes back here.
   if (pod->awaits_admission && pod->object != nullptr &&
       !pod->object->meta().has_deletion_timestamp()) {
@@ -488,6 +490,7 @@ void Node::Sync(const std::string& uid) {
     if (!pod->object->meta().finalizers().empty()) pod_status_.Write(uid);
     return pod_status_.DeleteObject(uid);
   }
+  if (AwaitsRunOutputs(*pod)) return StoreRunOutputs(context_, uid);
   Judge(uid, *pod);
   probes_.Update(uid, *pod);  // First: what has not started yet holds others back.
   const absl::Time now = loop_->clock().Now();

@@ -15,6 +15,7 @@
 #include "node/pod_env.h"
 #include "node/pod_token.h"
 #include "node/resize.h"
+#include "node/run_files.h"
 #include "node/storage_references.h"
 #include "node/volumes.h"
 #include "runtime/file_tree.h"
@@ -296,8 +297,9 @@ void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
   const auto& typed = pod->object->As<corev1::Pod>();
   volumes_.FetchReferences(
       pod->object,
-      pod->runtime->UsesHostFileSystem() ? ReferencesOf(MountableSpec(typed, PlacesOf(uid, *pod)))
-                                         : ReferencesOf(typed.spec()),
+      WithRunInputs(typed, pod->runtime->UsesHostFileSystem()
+                               ? ReferencesOf(MountableSpec(typed, PlacesOf(uid, *pod)))
+                               : ReferencesOf(typed.spec())),
       [this, alive = alive_, object = pod->object, launch,
        restarts = plan.attempt > 0](const absl::StatusOr<References>& references) {
         if (!*alive || !restarts || !absl::IsUnavailable(references.status())) {
@@ -401,6 +403,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         if (!spec.ok()) return absl::InvalidArgumentError(spec.status().message());
         SKIFF_RETURN_IF_ERROR(
             AssignDevices(*devices, places.volumes_dir, typed, *container, &*spec));
+        SKIFF_RETURN_IF_ERROR(StageRunFiles(typed, places, references, &*spec));
         return runtime->StartContainer(uid, *spec).status();
       },
       [this, uid, plan, object](const absl::Status& status) {

@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "node/node.h"
 #include "node/registries_file.h"
+#include "node/run_pod.h"
 #include "runtime/image/image_puller.h"
 
 namespace skiff::node {
@@ -148,6 +149,7 @@ void Node::RunPull(const std::string& uid, const PodPlan& plan,
     }
     on_loop([this, uid, plan, status, pulled](Pod& now, ImagePull& current) {
       current.done = true;
+      now.memory.image_unavailable = IsPermanentPullError(status);
       if (!pulled.empty()) Say(now, "Normal", "Pulled", pulled, plan.container);
       if (!status.ok()) {
         now.pulls.erase(plan.container);

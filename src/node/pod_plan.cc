@@ -8,6 +8,7 @@
 #include "api/time.h"
 #include "node/pod_refusal.h"
 #include "node/resize.h"
+#include "node/run_pod.h"
 
 namespace skiff::node {
 namespace {
@@ -370,7 +371,8 @@ PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& 
   }
   bool failed = false;
   if (IsTerminal(pod) || memory.eviction || memory.refusal || RefusalOf(pod) ||
-      DeadlineExceeded(pod, now) || IsFinished(pod, state, memory, &failed)) {
+      RunFailure(pod, state, memory, now) || DeadlineExceeded(pod, now) ||
+      IsFinished(pod, state, memory, &failed)) {
     // What still runs (sidecars, or all of it past its deadline) is stopped. The sandbox is given
     // up once the API has the whole story, for with it goes what the kernel knows.
     const bool release = IsTerminal(pod) && state && !memory.released;
@@ -385,6 +387,7 @@ PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& 
     plan.wake_at = api::ToAbsl(pod.status().start_time()) +
                    absl::Seconds(pod.spec().active_deadline_seconds());
   }
+  plan.wake_at = std::min(plan.wake_at, RunDeadline(pod, state));
   // First, for they may be there to see why the others do not start.
   for (const corev1::EphemeralContainer& added : pod.spec().ephemeral_containers()) {
     if (auto step = PlanContainer(pod, *SpecOf(added), false, state, memory, now, &plan.wake_at)) {

@@ -76,6 +76,10 @@ struct PodMemory {
   std::optional<std::string> eviction;  // Why it has to go, though it runs (DiskExcess).
   std::optional<Refusal> refusal;       // Of the node, when it came (RefusalBy).
   bool evicted_for_pressure = false;    // The node, not the pod, is the cause of `eviction`.
+  // For pods of `run`: the last pull can never succeed; storing the outputs is over, and its error.
+  bool image_unavailable = false;
+  bool outputs_done = false;
+  std::string output_error;
   // What the pod asks for and the host cannot provide, a line each. Nothing until it is checked.
   std::optional<std::string> unmet_requests;
 };

@@ -11,6 +11,7 @@
 #include "api/time.h"
 #include "node/pod_refusal.h"
 #include "node/resize.h"
+#include "node/run_pod.h"
 
 namespace skiff::node {
 namespace {
@@ -260,6 +261,10 @@ void SetPhase(const corev1::Pod& pod, const StatusInputs& inputs, bool works,
     if (before.has_message()) out->set_message(before.message());
   } else if (AnyRunning(inputs.state)) {
     out->set_phase(works ? "Running" : "Pending");
+  } else if (const auto failure = RunFailure(pod, inputs.state, *inputs.memory, inputs.now)) {
+    out->set_phase("Failed");
+    out->set_reason(failure->reason);
+    out->set_message(failure->message);
   } else if (pod.metadata().has_deletion_timestamp() && works) {
     const auto& ends = out->container_statuses();
     const bool well = std::all_of(ends.begin(), ends.end(), [](const auto& status) {

@@ -4,6 +4,7 @@
 
 #include "api/same.h"
 #include "node/pod_status.h"
+#include "node/run_files.h"
 
 namespace skiff::node {
 namespace {
@@ -42,6 +43,7 @@ void PodStatusWriter::DeleteObject(const std::string& uid) {
 void PodStatusWriter::Write(const std::string& uid) {
   const PodRecordPtr pod = node_.Find(uid);
   if (pod->reporting.writing || pod->object == nullptr || pod->gone) return;
+  if (AwaitsRunOutputs(*pod)) return;
   const auto& typed = pod->object->As<corev1::Pod>();
   StatusInputs inputs;
   inputs.state = pod->state;

@@ -75,6 +75,16 @@ struct PodSpec {
   std::string log_dir;  // Container logs go to <log_dir>/<container>/<attempt>.log (CRI format).
 };
 
+// The files that a container of `run` gets and leaves. Paths are the container's, and relative ones
+// start at its working directory.
+struct ContainerFiles {
+  // On the host; empty if there are none. Holds input N as the file "N", and the file "stdin".
+  std::string dir;
+  std::vector<std::string> inputs;
+  bool has_stdin = false;
+  std::vector<std::string> outputs;  // Directories are created up to the last slash of each.
+};
+
 struct ContainerSpec {
   std::string name;
   int attempt = 0;                   // 0, 1, 2 … with each restart.
@@ -110,6 +120,7 @@ struct ContainerSpec {
   std::string termination_message_path = "/dev/termination-log";
   bool message_from_log = false;  // Where it fails and leaves no message, what it said last is one.
   std::vector<Device> devices;    // Only `linux/` uses them.
+  ContainerFiles files;           // Only runtimes with shims use them.
 };
 
 enum class ContainerPhase { kCreated, kRunning, kExited };

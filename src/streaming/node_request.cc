@@ -25,6 +25,8 @@ absl::Status ParseLogOptions(const http::Request& request, client::LogOptions* o
   out->follow = request.Flag("follow");
   out->previous = request.Flag("previous");
   out->timestamps = request.Flag("timestamps");
+  out->omit_stdout = request.Flag("omitStdout");
+  out->omit_stderr = request.Flag("omitStderr");
   SKIFF_ASSIGN_OR_RETURN(const auto since, IntegerParameter(request, "sinceMicros"));
   if (since) out->since = absl::FromUnixMicros(*since);
   SKIFF_ASSIGN_OR_RETURN(out->tail_lines, IntegerParameter(request, "tailLines"));
@@ -53,6 +55,8 @@ std::string RequestHead(const NodeRequest& request) {
     flag("follow", logs.follow);
     flag("previous", logs.previous);
     flag("timestamps", logs.timestamps);
+    flag("omitStdout", logs.omit_stdout);
+    flag("omitStderr", logs.omit_stderr);
     if (logs.since) add("sinceMicros", absl::ToUnixMicros(*logs.since));
     if (logs.tail_lines) add("tailLines", *logs.tail_lines);
     if (logs.limit_bytes) add("limitBytes", *logs.limit_bytes);

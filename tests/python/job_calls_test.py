@@ -202,8 +202,12 @@ CASES = {
                 labels={"a": "b"}, output="hello"), RESULT],
         r"succeeded CompletionsReached \[work=0\] b'hello\\n' .*"),
     "absent": ([RESULT], 'NotFoundError: jobs.batch "work" not found'),
-    "cancel_running": ([run(annotations=ENDLESS), pods_are("Running"), CANCEL, pods_are(), RESULT],
-                       r"failed Cancelled \[\] b'' the Job was cancelled"),
+    "cancel_running": (
+        [run(annotations=ENDLESS), pods_are("Running"), CANCEL, pods_are("Failed"), RESULT],
+        r"failed Cancelled \[main=143\] b'started\\n' the Job was cancelled"),
+    "cancel_running_manifest": (
+        [create(run_seconds=None), pods_are("Running"), CANCEL, pods_are(), RESULT],
+        r"failed Cancelled \[\] b'' the Job was cancelled"),
     "cancel_suspended": ([create(spec={"suspend": True}), CANCEL],
                          r"failed Cancelled \[\] b'' the Job was cancelled"),
     "cancel_suspended_creates_no_pod": ([create(spec={"suspend": True}), CANCEL, created_pods],

@@ -114,6 +114,11 @@ class Processes(Case):
         result = cluster.run(None, "mkdir -p a/b; chmod 0 a; printf bye >/dev/termination-log")
         self.assertEqual(result.wait(PATIENCE).containers[0].message, "bye")
 
+    def test_inputs_and_outputs(self):
+        job = self.open(runtime="process").run(None, "cat in - > out; chmod 0 out", stdin="b",
+                                               files={"in": "a"}, outputs=["out"])
+        self.assertEqual(job.result(PATIENCE).files, {"out": b"ab"})
+
     def test_another_user_is_refused(self):
         cluster = self.open(runtime="process")
         cluster.create(pod("other", "true", securityContext={"runAsUser": 7}))
@@ -144,6 +149,11 @@ class NoNamespaces(Case):
 
 
 class Containers(Case):
+    def test_inputs_and_outputs(self):
+        job = self.open().run(IMAGE, "cat in - > out/a; chmod 0 out/a out", stdin="b", user=70,
+                              files={"in": "a"}, outputs=["out/"])
+        self.assertEqual(job.result(PATIENCE).files, {"out/a": b"ab"})
+
     def test_layers_and_kernel_file_systems(self):
         self.open()
         self.assertEqual(self.output("look", """

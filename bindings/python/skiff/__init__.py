@@ -8,6 +8,7 @@
 """
 from . import errors as errors
 from ._library import lib as _lib
+from ._run import MAX_INPUT_BYTES
 from .client import Client, Job, connect
 from .cluster import Cluster, ContainerResult, JobResult, check_host
 from .dashboard import Dashboard
@@ -18,7 +19,7 @@ from .harness import SavedCluster
 from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
-from .results import ExecResult, JobOutput
+from .results import ExecResult, JobOutput, MapResult
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
 from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
@@ -34,6 +35,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Worker", "create_join_token",
            "Audit", "Dashboard", "Datastore",
            "Client", "ExecResult", "Job", "JobOutput", "connect",
+           "MAX_INPUT_BYTES", "MapResult",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",

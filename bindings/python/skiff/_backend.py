@@ -66,6 +66,10 @@ class Backend(ABC):
     def patch(self, kind: str, name: str, patch: Object, namespace: str = "") -> Object: ...
 
     @abstractmethod
+    def delete(self, kind: str, name: str, namespace: str = "",
+               grace: float | None = None) -> None: ...
+
+    @abstractmethod
     def watch(self, kind: str, namespace: str | None = None, labels: str | None = None,
               fields: str | None = None) -> EventStream: ...
 
@@ -75,6 +79,10 @@ class Backend(ABC):
 
     @abstractmethod
     def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes: ...
+
+    @abstractmethod
+    def _read_stream(self, pod: str, container: str, namespace: str, stream: int) -> bytes:
+        """Returns a container's standard output (1) or standard error (2)."""
 
     @abstractmethod
     def _open_exec(self, pod: str, container: str, namespace: str,
@@ -99,6 +107,10 @@ class Backend(ABC):
     def _simulates_pods(self) -> bool:
         """Returns whether pods without a runtime class are known to be simulated."""
         return False
+
+    def _run_target(self) -> str:
+        """Returns the `target` of skiff_job_plan. The first call may send a request."""
+        return "simulated" if self._simulates_pods() else "skiff"
 
     def _virtual_seed(self) -> int | None:
         """Returns the seed of the virtual clock, or None on a real clock."""

@@ -11,7 +11,7 @@ from . import errors
 from ._arguments import Manifest, Manifests, number, text
 from ._arguments import manifest as encode
 from ._backend import Object, Stream
-from ._library import lib
+from ._library import lib, take
 from ._manifests import (
     checked_patch,
     from_model,
@@ -91,6 +91,12 @@ class Embedded(Harness, Client):
         self._call(lib.skiff_exec_open, text(namespace), text(pod), text(container), words,
                    ctypes.byref(out))
         return _ExecStream(self, out)
+
+    def _read_stream(self, pod: str, container: str, namespace: str, stream: int) -> bytes:
+        out, size = ctypes.c_void_p(), ctypes.c_size_t()
+        self._call(lib.skiff_logs_select, text(namespace), text(pod), text(container), stream,
+                   ctypes.byref(out), ctypes.byref(size))
+        return take(out, size.value)
 
     def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
         self._call(lib.skiff_wait, text(kind), text(namespace), text(name), text(condition), 0)

@@ -6,7 +6,7 @@ The Job logic is written as coroutines that wait only through an `IO`. The metho
 from __future__ import annotations
 
 import time
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any, TypeVar, cast
 
 from ._backend import Stream
@@ -45,7 +45,7 @@ def complete(work: Awaitable[T]) -> T:
     raise AssertionError("a coroutine on the blocking IO was suspended")
 
 
-def iterate(items: AsyncGenerator[T, None]) -> Iterator[T]:
+def iterate(items: AsyncGenerator[T, None]) -> Generator[T, None, None]:
     """Iterates over an asynchronous generator that uses the blocking IO."""
     try:
         while True:

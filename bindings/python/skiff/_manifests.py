@@ -1,16 +1,14 @@
-"""Reads manifests from files, text and model objects, and builds the Job of `run`."""
+"""Reads manifests from files, text and model objects."""
 from __future__ import annotations
 
 import json
-import math
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Protocol
 
 from . import errors
 from ._backend import Object
-from ._diagnosis import RUN_SECONDS
 
 _SUFFIXES = (".yaml", ".yml", ".json")
 # The API groups of model classes whose kind and apiVersion may be left out.
@@ -136,11 +134,6 @@ def checked_patch(patch: object) -> Object:
     return plain
 
 
-def _literal(text: str) -> str:
-    """Keeps the kubelet from expanding $(NAME) and $$."""
-    return text.replace("$", "$$")
-
-
 def command_words(command: str | Sequence[str]) -> list[str]:
     """Returns the arguments of a command; a string is a shell command."""
     if not command:
@@ -148,36 +141,3 @@ def command_words(command: str | Sequence[str]) -> list[str]:
     if isinstance(command, str):
         return ["sh", "-c", command]
     return [os.fspath(word) for word in command]
-
-
-def job_manifest(image: str | None, command: str | Sequence[str] | None,
-                 env: Mapping[str, str] | None, cpu: float | str | None, memory: int | str | None,
-                 timeout: float | None, name: str | None, annotations: Mapping[str, str] | None,
-                 simulated: bool) -> Object:
-    if not image and not command:
-        raise errors.InvalidError("cannot run a Job: give an image, a command or both")
-    if timeout is not None and not timeout > 0:
-        raise errors.InvalidError(f"cannot run a Job: timeout is {timeout}; it must be above 0")
-    container: Object = {"name": "main"}
-    if command:
-        container["command"] = [_literal(word) for word in command_words(command)]
-    if env:
-        container["env"] = [{"name": key, "value": _literal(str(value))}
-                            for key, value in env.items()]
-    amounts = {key: str(value) for key, value in (("cpu", cpu), ("memory", memory))
-               if value not in (None, "")}
-    if amounts:
-        container["resources"] = {"requests": amounts, "limits": amounts}
-    pod: Object = {"restartPolicy": "Never", "terminationGracePeriodSeconds": 5,
-                   "containers": [container]}
-    if image or simulated:
-        container["image"] = image or "simulated"
-    else:
-        pod["runtimeClassName"] = "process"
-    annotations = {**({RUN_SECONDS: "0"} if simulated else {}), **(annotations or {})}
-    spec: Object = {"backoffLimit": 0,
-                    "template": {"metadata": {"annotations": annotations}, "spec": pod}}
-    if timeout is not None and timeout < (1 << 31) - 1:
-        spec["activeDeadlineSeconds"] = math.ceil(timeout)
-    return {"apiVersion": "batch/v1", "kind": "Job", "spec": spec,
-            "metadata": {"name": name} if name else {"generateName": "run-"}}

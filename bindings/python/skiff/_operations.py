@@ -1,11 +1,12 @@
 """The one implementation of waits, Jobs and logs, for every backend and both calling styles."""
 from __future__ import annotations
 
+import contextlib
 import json
 from collections.abc import AsyncGenerator
 from typing import TYPE_CHECKING
 
-from . import errors
+from . import _run, errors
 from ._backend import (
     Backend,
     Object,
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 JOBS = "jobs.batch"
 CANCELLED = "skiff.dev/cancelled"
 _LOG_RESUMES = 20  # How often a broken log stream is reopened without a byte in between.
+_IMAGE_CHECK_SECONDS = 2  # How often a wait looks for failed pulls on other clusters.
 _VIRTUAL_LIMIT_SECONDS = 30 * 86400  # One wait advances a virtual clock by this much at most.
 
 
@@ -61,7 +63,10 @@ def _job_result(backend: Backend, job: Object, end: Object) -> JobResult:
         result.reason, result.message = "Cancelled", "the Job was cancelled"
     if result.reason == "DeadlineExceeded" and (warning := last_warning(backend, job, True)):
         result.message += f"; the last warning about its pods was {warning}"
-    for pod in pods_of(backend, job):
+    pods = pods_of(backend, job)
+    if not result.succeeded:
+        _run.explain_failure(job, pods, result)
+    for pod in pods:
         for status in container_statuses(pod):
             ended = (status.get("state", {}).get("terminated")
                      or status.get("lastState", {}).get("terminated"))
@@ -70,6 +75,43 @@ def _job_result(backend: Backend, job: Object, end: Object) -> JobResult:
                     pod["metadata"]["name"], status["name"], ended.get("exitCode", 0),
                     ended.get("reason", ""), ended.get("message", "")))
     return result
+
+
+def _job_output(backend: Backend, result: JobResult, namespace: str, logs: bool) -> JobOutput:
+    done = JobOutput(result.name, result.succeeded, result.reason, result.message,
+                     result.containers)
+    done.cause = result.cause
+    if backend._run_target() == "kubernetes":
+        done._streams = None
+    else:
+        done.files, done.file_errors = _run.read_outputs(backend, result.name, namespace)
+    # The pod may have been deleted, or its container may never have started.
+    with contextlib.suppress(errors.NotFoundError, errors.ConflictError):
+        if logs and result.containers:
+            last = result.containers[-1]
+            log = last.pod, last.container, namespace
+            done.output = backend._read_logs(*log, 0)
+            if done.output and done._streams is not None:
+                stderr = backend._read_stream(*log, 2)
+                done._streams = backend._read_stream(*log, 1) if stderr else done.output, stderr
+    return done
+
+
+def _expire_running_pods(backend: Backend, job: Object) -> bool:
+    """Cancels a Job of `run` by its pods' deadlines, which keeps their logs, as Skiff's Job
+    controller does by itself. Returns False if no pod runs."""
+    meta = job["metadata"]
+    running = [pod for pod in pods_of(backend, job) if pod["status"].get("phase") == "Running"
+               and "deletionTimestamp" not in pod["metadata"]]
+    if not running:
+        return False
+    backend.patch(JOBS, meta["name"], {"metadata": {"annotations": {CANCELLED: "true"}},
+                                       "spec": {"backoffLimit": 0}}, meta["namespace"])
+    for pod in running:
+        with contextlib.suppress(errors.NotFoundError):
+            backend.patch("pods", pod["metadata"]["name"], {"spec": {"activeDeadlineSeconds": 1}},
+                          meta["namespace"])
+    return True
 
 
 def _not_found(message: str) -> errors.SkiffError:
@@ -99,6 +141,10 @@ class Operations:
                      labels: str | None = None) -> Stream[Event]:
         return await self.io.open(self.backend.watch, kind, namespace or self.backend.namespace,
                                   labels, None if name is None else name_selector(name))
+
+    async def _is_foreign(self) -> bool:
+        """Returns whether the cluster does not know the annotations of `run`."""
+        return await self.io.call(self.backend._run_target) == "kubernetes"
 
     async def _timeout(self, message: str, kind: str, name: str, namespace: str,
                        clock_was_still: bool = True) -> errors.SkiffError:
@@ -134,9 +180,15 @@ class Operations:
         Stops early at the deadline, or when a virtual clock was advanced by the limit."""
         advance = advance and self.backend._virtual_seed() is not None
         advanced = 0.0
+        foreign = await self._is_foreign()
         while pending:
             advancing = advance and advanced < _VIRTUAL_LIMIT_SECONDS and not deadline.passed()
-            event = await self.io.next(watch, 0 if advance else deadline.left())
+            left = 0 if advance else deadline.left()
+            checks_images = foreign and (left is None or left > _IMAGE_CHECK_SECONDS)
+            event = await self.io.next(watch, _IMAGE_CHECK_SECONDS if checks_images else left)
+            if event is None and checks_images:
+                await self.io.call(_run.stop_jobs_without_image, self.backend, pending)
+                continue
             if event is None and not advancing:
                 return
             if event is None:
@@ -152,7 +204,10 @@ class Operations:
                 del pending[meta["uid"]]
                 yield await self.io.call(_job_result, self.backend, event.object, end)
             elif event.type == "DELETED":
-                raise _not_found(f"{JOBS} \"{meta['name']}\" was deleted before it ended")
+                del pending[meta["uid"]]
+                error = _not_found(f"{JOBS} \"{meta['name']}\" was deleted before it ended")
+                error.status["details"] = {"name": meta["name"]}
+                raise error
 
     async def _job_timeout(self, meta: Object, advance: bool) -> errors.SkiffError:
         return await self._timeout(
@@ -226,18 +281,23 @@ class Operations:
         """As wait_job, but advances a virtual clock."""
         return await self.wait_job(name, namespace, deadline, advance=True)
 
-    async def job_output(self, name: str, namespace: str, deadline: Deadline) -> JobOutput:
+    async def job_output(self, name: str, namespace: str, deadline: Deadline,
+                         logs: bool = True) -> JobOutput:
         result = await self.finish_job(name, namespace, deadline)
-        output = b""
-        if result.containers:
-            last = result.containers[-1]
-            output = await self._logs_or_nothing(last.pod, last.container, namespace, 0)
-        return JobOutput(**vars(result), output=output)
+        return await self.with_output(result, namespace, logs)
+
+    async def with_output(self, result: JobResult, namespace: str, logs: bool = True) -> JobOutput:
+        return await self.io.call(_job_output, self.backend, result,
+                                  namespace or self.backend.namespace, logs)
 
     async def cancel_job(self, name: str, namespace: str, deadline: Deadline) -> JobResult:
         job = await self._get(JOBS, name, namespace)
         if end := _end_condition(job):
             return await self.io.call(_job_result, self.backend, job, end)
+        if _run.RUN in _run.pod_annotations(job) and await self._is_foreign():
+            with contextlib.suppress(errors.ForbiddenError):  # The user may not patch pods.
+                if await self.io.call(_expire_running_pods, self.backend, job):
+                    return await self.finish_job(name, namespace, deadline)
         # An expired deadline makes the Job controller stop the pods and fail the Job. Unlike a
         # deletion, that leaves a result which every process can read.
         spec = {"activeDeadlineSeconds": 0, "suspend": False}

@@ -16,19 +16,22 @@ import os
 from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import client, cluster, errors
+from . import _run, client, cluster, errors
 from ._arguments import Manifest, Manifests
 from ._async_io import AsyncIO
 from ._backend import Object, Stream
 from ._library import Deadline
 from ._manifests import command_words
 from ._operations import Operations
+from ._run import Content
 from .limitations import HostLimitation
-from .results import ExecResult, JobOutput, JobResult
+from .results import ExecResult, JobOutput, JobResult, MapResult
 from .streams import Event
 
 if TYPE_CHECKING:
     from typing_extensions import Self
+
+    from ._map import Items, Task
 
 __all__ = ["Client", "Cluster", "Job", "Watch", "connect"]
 
@@ -109,8 +112,8 @@ class Job:
     async def wait(self, timeout: float | None = None) -> JobResult:
         return await self._operations.finish_job(self.name, self.namespace, Deadline(timeout))
 
-    async def result(self, timeout: float | None = None) -> JobOutput:
-        return await self._operations.job_output(self.name, self.namespace, Deadline(timeout))
+    async def result(self, timeout: float | None = None, *, logs: bool = True) -> JobOutput:
+        return await self._operations.job_output(self.name, self.namespace, Deadline(timeout), logs)
 
     async def cancel(self, timeout: float | None = None) -> JobResult:
         return await self._operations.cancel_job(self.name, self.namespace, Deadline(timeout))
@@ -204,11 +207,27 @@ class Client(_Opened):
                   env: Mapping[str, str] | None = None, cpu: float | str | None = None,
                   memory: int | str | None = None, timeout: float | None = None,
                   name: str | None = None, namespace: str = "",
-                  annotations: Mapping[str, str] | None = None) -> Job:
-        job = await self._io.call(functools.partial(
-            self.sync.run, image, command, env=env, cpu=cpu, memory=memory, timeout=timeout,
-            name=name, namespace=namespace, annotations=annotations))
+                  annotations: Mapping[str, str] | None = None,
+                  files: Mapping[str, Content] | None = None, stdin: Content | None = None,
+                  outputs: Sequence[str] | None = None, workdir: str | None = None,
+                  user: int | str | None = None, labels: Mapping[str, str] | None = None,
+                  volumes: Mapping[str, str] | None = None, secrets: Sequence[str] | None = None,
+                  pull_secrets: Sequence[str] | None = None, gpus: int = 0,
+                  gpu_resource: str = "nvidia.com/gpu", disk: int | str | None = None,
+                  pids: int | None = None, run_timeout: float | None = None, retries: int = 0,
+                  ttl: float | None = None, network: bool = True, user_namespace: bool = False,
+                  strict: bool = False, queue: str | None = None, priority: int = 0,
+                  queue_user: str | None = None) -> Job:
+        options = _run.keywords(locals())
+        job = await self._io.call(functools.partial(self.sync.run, image, command, **options))
         return self.job(job.name, job.namespace)
+
+    def map(self, function_or_command: Task, inputs: Items, *, image: str | None = None,
+            max_in_flight: int = 8, ordered: bool = True, python: str = "python3",
+            **options: Any) -> AsyncGenerator[MapResult, None]:
+        """`inputs` may also be asynchronous. After leaving the loop early, call `aclose()`."""
+        return self.sync._map(self._operations, function_or_command, image, max_in_flight, python,
+                              options).results(inputs, ordered)
 
     def job(self, name: str, namespace: str = "") -> Job:
         return Job(self._operations, name, namespace or self.namespace)

@@ -4,21 +4,23 @@ from __future__ import annotations
 import builtins
 import os
 from abc import abstractmethod
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
-from . import errors
+from . import _run, errors
 from ._arguments import Manifest, Manifests
 from ._backend import Backend, Object
 from ._io import IO, complete, iterate
 from ._library import Deadline
-from ._manifests import command_words, files_of, job_manifest, read_file
+from ._manifests import command_words, files_of, read_file
 from ._operations import Operations
-from .results import ExecResult, JobOutput, JobResult
+from ._run import Content
+from .results import ExecResult, JobOutput, JobResult, MapResult
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
+    from ._map import Items, Map, Task
     from .connection import Connection
 
 
@@ -42,9 +44,11 @@ class Job:
         """Waits for the Job to end. After a TimeoutError the Job continues."""
         return complete(self._operations.finish_job(self.name, self.namespace, Deadline(timeout)))
 
-    def result(self, timeout: float | None = None) -> JobOutput:
-        """As wait, and also reads the log of the last container."""
-        return complete(self._operations.job_output(self.name, self.namespace, Deadline(timeout)))
+    def result(self, timeout: float | None = None, *, logs: bool = True) -> JobOutput:
+        """As wait, and also reads the log and the output files of the last container. Only the log
+        needs the pod's node, and `logs=False` leaves it out."""
+        return complete(self._operations.job_output(self.name, self.namespace, Deadline(timeout),
+                                                    logs))
 
     def cancel(self, timeout: float | None = None) -> JobResult:
         """Stops the Job's pods and waits until they have ended. The result has the reason
@@ -86,10 +90,6 @@ class Client(Backend):
     def update_status(self, manifest: Manifest, namespace: str = "") -> Object: ...
 
     @abstractmethod
-    def delete(self, kind: str, name: str, namespace: str = "",
-               grace: float | None = None) -> None: ...
-
-    @abstractmethod
     def _apply(self, manifest: Manifest, namespace: str) -> builtins.list[dict[str, str]]: ...
 
     @abstractmethod
@@ -127,16 +127,49 @@ class Client(Backend):
             env: Mapping[str, str] | None = None, cpu: float | str | None = None,
             memory: int | str | None = None, timeout: float | None = None,
             name: str | None = None, namespace: str = "",
-            annotations: Mapping[str, str] | None = None) -> Job:
-        """Creates a Job that runs one container once, and returns without waiting.
+            annotations: Mapping[str, str] | None = None,
+            files: Mapping[str, Content] | None = None, stdin: Content | None = None,
+            outputs: Sequence[str] | None = None, workdir: str | None = None,
+            user: int | str | None = None, labels: Mapping[str, str] | None = None,
+            volumes: Mapping[str, str] | None = None, secrets: Sequence[str] | None = None,
+            pull_secrets: Sequence[str] | None = None, gpus: int = 0,
+            gpu_resource: str = "nvidia.com/gpu", disk: int | str | None = None,
+            pids: int | None = None, run_timeout: float | None = None, retries: int = 0,
+            ttl: float | None = None, network: bool = True, user_namespace: bool = False,
+            strict: bool = False, queue: str | None = None, priority: int = 0,
+            queue_user: str | None = None) -> Job:
+        """Creates a Job that runs one container, and returns without waiting. docs/run.md
+        describes every argument.
 
         Without an image, the command is a program of the node (the runtime class `process`). A str
         command is passed to `sh -c`. `cpu` (cores) and `memory` (bytes, or "512Mi") are both
-        request and limit. `timeout` seconds after this call the Job is stopped, and fails with the
-        reason "DeadlineExceeded". `annotations` are the pod's."""
-        manifest = job_manifest(image, command, env, cpu, memory, timeout, name, annotations,
-                                self._simulates_pods())
-        return self.job(self.create(manifest, namespace)["metadata"]["name"], namespace)
+        request and limit. `timeout` includes the wait for a node, and `run_timeout` counts only the
+        time in which the container runs. `annotations` are the pod's.
+
+        `files` maps paths in the container to bytes, text, Paths or binary files. With `stdin` they
+        may have MAX_INPUT_BYTES. `outputs` names files and directories for `Job.result().files`."""
+        options = _run.keywords(locals())
+        requests = _run.plan(self, image, command, options)
+        return self.job(_run.submit(self, requests, namespace)["name"], namespace)
+
+    def map(self, function_or_command: Task, inputs: Items, *, image: str | None = None,
+            max_in_flight: int = 8, ordered: bool = True, python: str = "python3",
+            **options: Any) -> Generator[MapResult, None, None]:
+        """Runs a Job for each item, and yields a MapResult for each; a failed item does not end
+        it. It reads at most `max_in_flight` items ahead of the results that were taken. `options`
+        are those of `run`. Closing the generator deletes the Jobs that are left.
+
+        A function is called with the item by `python`, which must have this program's version. A
+        command gets bytes as stdin, a mapping as input files, and any other item as arguments."""
+        if not isinstance(inputs, Iterable):
+            raise TypeError(f"inputs: want an iterable, not {type(inputs).__name__}")
+        return iterate(self._map(self._operations, function_or_command, image, max_in_flight,
+                                 python, options).results(inputs, ordered))
+
+    def _map(self, *arguments: Any) -> Map:
+        from ._map import Map  # pickle and dis would slow down `import skiff`.
+
+        return Map(self, *arguments)
 
     def job(self, name: str, namespace: str = "") -> Job:
         """Returns a handle to a Job. The handle's methods raise NotFoundError if there is none."""

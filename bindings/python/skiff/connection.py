@@ -49,6 +49,7 @@ class Connection(Client):
         self.namespace = endpoint.namespace
         self._transport = Transport(endpoint)
         self._discovery = Discovery(self._transport)
+        self._features: builtins.list[str] | None = None
         try:
             self._discovery.named("pods")  # Reports a wrong address or credential at once.
         except BaseException:
@@ -176,6 +177,23 @@ class Connection(Client):
                                            {"container": container})[max(0, offset):]
         except errors.InvalidError as error:
             raise _log_error(error) from None
+
+    def _read_stream(self, pod: str, container: str, namespace: str, stream: int) -> bytes:
+        omitted = "omitStderr" if stream == 1 else "omitStdout"
+        try:
+            return self._transport.request("GET", self._path("pods", pod, namespace) + "/log",
+                                           {"container": container, omitted: "true"})
+        except errors.InvalidError as error:
+            raise _log_error(error) from None
+
+    def _run_target(self) -> str:
+        if self._features is None:
+            try:
+                version = self._json("GET", "/version", {"skiffFeatures": "true"})
+            except (errors.ForbiddenError, errors.NotFoundError):
+                version = {}
+            self._features = version.get("skiffFeatures", [])
+        return "skiff" if "run" in self._features else "kubernetes"
 
     def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
                   offset: int = 0) -> RemoteLogStream:

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
+#include "apiserver/admission/run_output_check.h"
 #include "apiserver/auth/node_identity.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
@@ -42,6 +43,9 @@ class NodeWriteCheck {
       return OfNode(static_cast<const corev1::Node*>(object));
     }
     if (resource == &api::ResourceOf<corev1::Pod>()) return OfPod(object);
+    if (resource == &api::ResourceOf<corev1::Secret>()) {
+      return CheckRunOutputSecret(request_, node_.name, object);
+    }
     if (resource == &api::ResourceOf<coordinationv1::Lease>()) {
       const bool own = request_.name_space == "kube-node-lease" && request_.name == node_.name;
       return own ? "" : "can only access the lease with its own name in kube-node-lease";

@@ -8,6 +8,7 @@
 #include "api/ingress_class.h"
 #include "api/selector.h"
 #include "apiserver/auth/node_identity.h"
+#include "client/run_protocol.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -70,6 +71,7 @@ bool PodUsesSecret(const corev1::Pod& pod, absl::string_view name) {
                           [&](const auto& one) { return named(one.secret()); });
   };
   return AnyContainer(pod.spec(), in_container) ||
+         absl::c_linear_search(client::RunInputNames(pod.metadata()), name) ||
          absl::c_any_of(pod.spec().volumes(), in_volume) ||
          absl::c_any_of(pod.spec().image_pull_secrets(),
                         [&](const auto& secret) { return secret.name() == name; });
@@ -102,6 +104,10 @@ bool PodUsesClaim(const corev1::Pod& pod, absl::string_view name) {
            (source.has_ephemeral() &&
             absl::StrCat(pod.metadata().name(), "-", volume.name()) == name);
   });
+}
+
+bool PodHasAnnotation(const corev1::Pod& pod, absl::string_view key) {
+  return pod.metadata().annotations().count(std::string(key)) != 0;
 }
 
 bool PodUsesAccount(const corev1::Pod& pod, absl::string_view name) {
@@ -147,6 +153,10 @@ class NodeRelations {
     if (!asked.group.empty()) return false;
     if (resource == "serviceaccounts/token") {
       return asked.verb == "create" && Uses(PodUsesAccount, asked.name_space, asked.name);
+    }
+    // NodeRestriction limits these Secrets to the outputs of the node's pods.
+    if (resource == "secrets" && asked.verb == "create") {
+      return Uses(PodHasAnnotation, asked.name_space, client::kRunOutputsAnnotation);
     }
     if (!IsVerbAmong(asked.verb, "get list watch")) return false;
     if (resource == "pods") return ReadsOwnPods(asked);

@@ -223,7 +223,9 @@ bool ApiHandler::HandleMeta(const ExchangePtr& exchange, const User& user) {
   } else if (IsHealth(path)) {
     SendHealth(exchange, server_, loop_);
   } else if (path == "/version" || path == "/version/") {
-    SendJson(*exchange, 200, VersionJson());
+    // Other servers ignore the parameter, which lets a client find out what it may rely on.
+    const bool features = exchange->request().HasQuery("skiffFeatures");
+    SendJson(*exchange, 200, features ? R"({"skiffFeatures":["run"]})" : VersionJson());
   } else if (path == "/metrics") {
     CountStoredObjects(server_, metrics_);
     exchange->Send(Response::Text(200, metrics_->Text(), "text/plain; version=0.0.4"));

@@ -263,6 +263,8 @@ absl::StatusOr<client::LogOptions> ReadLogOptions(const Request& request, absl::
   out.follow = request.Flag("follow");
   out.previous = request.Flag("previous");
   out.timestamps = request.Flag("timestamps");
+  out.omit_stdout = request.Flag("omitStdout");
+  out.omit_stderr = request.Flag("omitStderr");
   OptionErrors errors;
   const auto number = [&](const char* name, int64_t least,
                           std::optional<int64_t>* into) -> absl::Status {

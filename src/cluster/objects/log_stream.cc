@@ -80,6 +80,8 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
   options.previous = query.previous;
   options.tail_lines = query.tail_lines;
   options.offset_bytes = query.offset_bytes;
+  options.omit_stdout = query.omit_stdout;
+  options.omit_stderr = query.omit_stderr;
   auto open = std::make_shared<bool>(true);
   client::LogSink sink;
   sink.on_end = [open, on_end = std::move(on_end)](absl::Status status) {

@@ -1,6 +1,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "base/status.h"
+#include "cluster/workloads/job_outputs.h"
 #include "cluster/workloads/job_result.h"
 #include "skiff/jobs.h"
 
@@ -19,12 +20,18 @@ absl::StatusOr<std::string> LogsOrNothing(Cluster* cluster, const LogQuery& quer
 absl::StatusOr<JobOutput> Job::Result(absl::Duration timeout) const {
   JobOutput done;
   SKIFF_ASSIGN_OR_RETURN(static_cast<JobResult&>(done), Wait(timeout));
+  SKIFF_RETURN_IF_ERROR(cluster::ReadJobOutputs(cluster_, ref_, &done));
   if (done.containers.empty()) return done;
   LogQuery query;
   query.name_space = ref_.name_space;
   query.pod = done.containers.back().pod;
   query.container = done.containers.back().container;
   SKIFF_ASSIGN_OR_RETURN(done.output, LogsOrNothing(cluster_, query));
+  if (done.output.empty()) return done;
+  query.omit_stdout = true;
+  SKIFF_ASSIGN_OR_RETURN(done.err, LogsOrNothing(cluster_, query));
+  std::swap(query.omit_stdout, query.omit_stderr);
+  SKIFF_ASSIGN_OR_RETURN(done.out, done.err.empty() ? done.output : LogsOrNothing(cluster_, query));
   return done;
 }
 

@@ -10,7 +10,8 @@
 
 namespace skiff::cluster {
 
-// `simulated` tells whether pods without a runtime class are.
+// Returns the Job for the options up to `annotations`; PlanRun adds the others. `simulated`
+// tells whether pods without a runtime class are.
 absl::StatusOr<std::string> ManifestOfRun(const RunOptions& options, bool simulated);
 
 // Returns the manifest with the defaults that Cluster::StartJob describes. What is not one

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "cluster/workloads/job_cause.h"
 #include "cluster/workloads/workload_pods.h"
 
 namespace skiff::cluster {
@@ -39,8 +40,10 @@ absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectP
     if (!warning.empty()) result.message += "; the last warning about its pods was " + warning;
   }
   SKIFF_ASSIGN_OR_RETURN(const std::vector<api::ObjectPtr> pods, PodsOfWorkload(objects, job));
+  const corev1::Pod* last_failed = nullptr;
   for (const api::ObjectPtr& pod : pods) {
     const corev1::PodStatus& state = pod->As<corev1::Pod>().status();
+    if (state.phase() != "Succeeded") last_failed = &pod->As<corev1::Pod>();
     for (const auto* statuses : {&state.init_container_statuses(), &state.container_statuses()}) {
       for (const corev1::ContainerStatus& status : *statuses) {
         const auto& ended = status.state().has_terminated() ? status.state().terminated()
@@ -51,6 +54,7 @@ absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectP
       }
     }
   }
+  ExplainJobFailure(job->As<batchv1::Job>(), last_failed, &result);
   return result;
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "api/codec.h"
 #include "api/custom_kind.h"
 #include "api/patch.h"
@@ -14,6 +15,7 @@
 #include "cluster/objects/await.h"
 #include "cluster/workloads/job_manifest.h"
 #include "cluster/workloads/job_result.h"
+#include "cluster/workloads/run_plan.h"
 #include "cluster/workloads/workload_pods.h"
 #include "k8s.io/api/autoscaling/v1/generated.pb.h"
 #include "skiff/jobs.h"
@@ -65,6 +67,17 @@ absl::StatusOr<std::string> PatchObject(Objects& objects, const ObjectRef& objec
   }
 }
 
+absl::Status StoreInputsAndStart(Objects& objects, const RunPlan& plan, const ObjectRef& job,
+                                 const std::string& uid) {
+  for (const std::string& secret : plan.secrets) {
+    const std::string manifest =
+        absl::StrReplaceAll(secret, {{kJobNamePlaceholder, job.name}, {kJobUidPlaceholder, uid}});
+    SKIFF_RETURN_IF_ERROR(Annotate(objects.Create(manifest, job.name_space).status(),
+                                   "cannot store the inputs of the Job"));
+  }
+  return PatchObject(objects, job, plan.start_patch, PatchType::kMerge).status();
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> WorkloadCalls::Patch(const ObjectRef& object, const std::string& patch,
@@ -105,13 +118,18 @@ absl::Status WorkloadCalls::Scale(const ObjectRef& object, int32_t replicas) {
 absl::StatusOr<Job> WorkloadCalls::Run(const RunOptions& options) {
   std::string name;
   SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) -> absl::Status {
-    SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
-                           ManifestOfRun(options, parts.options.runtime == RuntimeKind::kFake));
+    const bool simulated = parts.options.runtime == RuntimeKind::kFake;
+    SKIFF_ASSIGN_OR_RETURN(const RunPlan plan,
+                           PlanRun(options, simulated ? RunTarget::kSimulated : RunTarget::kSkiff));
     SKIFF_ASSIGN_OR_RETURN(const std::string stored,
-                           parts.objects.Create(manifest, options.name_space));
+                           parts.objects.Create(plan.job, options.name_space));
     SKIFF_ASSIGN_OR_RETURN(const api::JsonValue job, api::JsonValue::Parse(stored));
     name = MetadataText(job, "name");
-    return absl::OkStatus();
+    if (plan.secrets.empty()) return absl::OkStatus();
+    const ObjectRef ref{"jobs.batch", MetadataText(job, "namespace"), name};
+    absl::Status started = StoreInputsAndStart(parts.objects, plan, ref, MetadataText(job, "uid"));
+    if (!started.ok()) parts.objects.Delete(ref, std::nullopt).IgnoreError();
+    return started;
   }));
   return Job(this, std::move(name), options.name_space);
 }

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
+#include "runtime/linux/input_steps.h"
 #include "runtime/linux/mount_points.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/overlay.h"
@@ -182,7 +183,8 @@ std::vector<std::pair<std::string, std::string>> Environment(const PodSpec& pod,
 // The steps that mount the container's file system and make it the root.
 absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
                      const ContainerPlace& place, const Image& image, Pids pids,
-                     const std::vector<PlannedMount>& mounts, Script* script) {
+                     const std::vector<PlannedMount>& mounts, const Script& after_pivot,
+                     Script* script) {
   script->Step({"slave"});
   OpenMountSources(mounts, script);
   if (pod.user_namespace) MapMountSources(mounts, script);
@@ -190,7 +192,7 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
   SKIFF_RETURN_IF_ERROR(MakeUpperDirectory(place.dir));
   SKIFF_RETURN_IF_ERROR(AddOverlay(image, MountPointLayer(place.mount_points_dir, mounts),
                                    place.dir, pod.user_namespace, script));
-  script->Step({"pivot", place.dir});
+  script->Step({"pivot", place.dir}).Append(after_pivot.bytes());
   FillImageVolumes(mounts, script);
   if (Rootless()) {
     AttachRootlessKernelMounts(pod, container, place, mounts.size(),
@@ -280,17 +282,24 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
       {"trywrite", "/proc/self/oom_score_adj", absl::StrCat(container.resources.oom_score_adj)});
   JoinGroups(place, &script);
   script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<PlannedMount> mounts,
+  SKIFF_ASSIGN_OR_RETURN(std::vector<PlannedMount> mounts,
                          PlanMounts(pod, container, image, place.dir, place.shim_version >= 2));
+  const std::string cwd = WorkingDirectory(container, image);
+  SKIFF_RETURN_IF_ERROR(KeepFilesOutOfMounts(container, cwd, &mounts));
+  SKIFF_RETURN_IF_ERROR(OpenInputs(container, place, &script));
   if (pod.user_namespace) {
     SKIFF_RETURN_IF_ERROR(CheckPodUser(user));
     JoinGroups(place, &launch.root_script);
     launch.root_script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
     EnterPodRoot(pod, &script);
   }
+  Script inputs;
+  SKIFF_RETURN_IF_ERROR(PlaceImageInputs(container, place, cwd, user, &inputs));
   SKIFF_RETURN_IF_ERROR(AddRoot(pod, container, place, image, launch.pids, mounts,
+                                pod.user_namespace ? Script() : inputs,
                                 pod.user_namespace ? &launch.root_script : &script));
-  const std::string cwd = WorkingDirectory(container, image);
+  // In a user namespace, the container's own process writes them, with the pod's IDs.
+  if (pod.user_namespace) script.Append(inputs.bytes());
   script.Step({"cwd", cwd});
   if (container.read_only_root) script.Step({"remount-ro", "/"});
   if (container.tty) script.Step({"terminal"});

@@ -12,6 +12,7 @@
 #include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
 #include "runtime/linux/container_script.h"
+#include "runtime/linux/input_steps.h"
 #include "runtime/linux/mount_points.h"
 #include "runtime/rootless/launch.h"
 
@@ -24,6 +25,30 @@ constexpr int64_t kNobody = 65534;
 constexpr char kPath[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
+// Programs such as Python open their inputs by absolute paths, but the data directory is private.
+// In the container, a tmpfs therefore covers the first parent that its user cannot enter, and holds
+// only the way to `work`.
+void ExposeWorkDirectory(const ContainerSpec& container, const std::string& work, int64_t uid,
+                         int64_t gid, Script* script) {
+  if (container.files.dir.empty() || uid == 0) return;
+  const std::vector<int64_t>& groups = container.supplemental_groups;
+  fs::path parent;
+  for (const fs::path& name : fs::path(work).parent_path()) {
+    parent /= name;
+    struct stat info;
+    if (stat(parent.c_str(), &info) != 0) return;
+    const bool in_group =
+        info.st_gid == gid || std::find(groups.begin(), groups.end(), info.st_gid) != groups.end();
+    if (info.st_mode & (info.st_uid == uid ? S_IXUSR : in_group ? S_IXGRP : S_IXOTH)) continue;
+    const std::string slot = absl::StrCat(container.mounts.size());
+    script->Step({"tree", slot, work, "0"});
+    script->Step({"mount", "tmpfs", parent.string(), "tmpfs", absl::StrCat(MS_NOSUID | MS_NODEV),
+                  "mode=755,size=4k"});
+    script->Step({"attach", slot, work, "0", "0"});
+    return;
+  }
+}
 
 }  // namespace
 
@@ -93,11 +118,13 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
   JoinGroups(place, &script);
   script.Step({"slave"});
   if (pod.no_network) MaskHostResolvers(&script);
+  SKIFF_RETURN_IF_ERROR(OpenInputs(container, place, &script));
   // An overlay costs a tenth of a copy, but it is read-only, and only root may write to /dev
   // anyway.
   const bool overlays_dev = uid != 0 && place.shim_version >= 3;
   SKIFF_RETURN_IF_ERROR(AddHostMounts(container, &script,
                                       overlays_dev ? HostDeviceLayer(place.mount_points_dir) : ""));
+  ExposeWorkDirectory(container, work, uid, gid, &script);
   // The machine's /proc would show every process of the machine.
   script.Step(
       {"mount", "proc", "/proc", "proc", absl::StrCat(MS_NOSUID | MS_NODEV | MS_NOEXEC), ""});
@@ -128,6 +155,7 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
   argv.insert(argv.end(), container.args.begin(), container.args.end());
   AddEnvironment(env, &program);
   script.Append(program.bytes());
+  SKIFF_RETURN_IF_ERROR(PlaceProcessInputs(container, work, &script));
   AddArguments(argv, &script);
   return launch;
 }

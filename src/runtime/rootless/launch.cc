@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "runtime/linux/input_steps.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
 #include "runtime/rootless/id_mapping.h"
@@ -155,6 +156,7 @@ absl::StatusOr<Launch> RootlessProcessLaunch(const PodSpec& pod, const Container
   const std::string work = place.dir + "/work";
   if (mkdir(work.c_str(), 0700) != 0 && errno != EEXIST) return ErrnoStatus(errno, work);
   JoinGroups(place, &launch.script);
+  SKIFF_RETURN_IF_ERROR(OpenInputs(container, place, &launch.script));
   SKIFF_RETURN_IF_ERROR(AddProcessNamespaces(pod, container, place, &launch));
   if (container.tty) launch.script.Step({"terminal"});
 
@@ -171,6 +173,7 @@ absl::StatusOr<Launch> RootlessProcessLaunch(const PodSpec& pod, const Container
   for (const auto& [name, value] : container.env) env[name] = value;
   AddEnvironment({env.begin(), env.end()}, &program);
   launch.script.Append(program.bytes());
+  SKIFF_RETURN_IF_ERROR(PlaceProcessInputs(container, work, &launch.script));
   std::vector<std::string> argv = container.command;
   argv.insert(argv.end(), container.args.begin(), container.args.end());
   AddArguments(argv, &launch.script);

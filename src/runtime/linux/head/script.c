@@ -27,7 +27,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec_error.h"
 #include "head.h"
+#include "inputs.h"
 #include "pod_users.h"
 
 #ifndef AT_RECURSIVE
@@ -597,24 +599,25 @@ static int do_exec(void) {
   const char* program = argv_words[0];
   if (strchr(program, '/') != NULL) {
     execve(program, argv_words, env_words);
+    if (report_missing_interpreter(program, program, problem, sizeof problem)) return -1;
     snprintf(problem, sizeof problem, "exec: \"%s\": %s", program, exec_error());
     return -1;
   }
   const char* path = env_value("PATH");
   if (path == NULL) path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-  int denied = 0;
+  const char* cause = "executable file not found in $PATH";
   while (*path != '\0') {
     size_t size = strcspn(path, ":");
     char full[PATH_MAX];
     snprintf(full, sizeof full, "%.*s/%s", size == 0 ? 1 : (int)size, size == 0 ? "." : path,
              program);
     execve(full, argv_words, env_words);
-    if (errno == EACCES) denied = 1;
+    if (report_missing_interpreter(program, full, problem, sizeof problem)) return -1;
+    if (errno == EACCES || errno == E2BIG || errno == ENOEXEC) cause = exec_error();
     path += size;
     if (*path == ':') ++path;
   }
-  snprintf(problem, sizeof problem, "exec: \"%s\": %s", program,
-           denied ? "permission denied" : "executable file not found in $PATH");
+  snprintf(problem, sizeof problem, "exec: \"%s\": %s", program, cause);
   return -1;
 }
 
@@ -712,6 +715,7 @@ static int execute(struct step* s) {
     return chdir(w[0]) != 0 ? fail_cwd(w[0]) : check_cwd(w[0]);
   }
   if (strcmp(op, "exec") == 0 && n == 0) return do_exec();
+  if (strncmp(op, "input-", 6) == 0) return execute_input_step(op, w, n, problem, sizeof problem);
   return execute_file_system_step(op, w, n);
 }
 

@@ -1,0 +1,22 @@
+// The kubelet's rules for the pods of `run` (client/run_protocol.h): the limit on running time, and
+// the failures that end such a pod where another pod would wait. Pure.
+#pragma once
+
+#include <optional>
+
+#include "node/pod_plan.h"
+
+namespace skiff::node {
+
+// Returns when the running container reaches its limit; the infinite future if none does.
+absl::Time RunDeadline(const corev1::Pod& pod, const std::optional<runtime::PodState>& state);
+
+// Returns why the pod must stop and fail, if it must.
+std::optional<Refusal> RunFailure(const corev1::Pod& pod,
+                                  const std::optional<runtime::PodState>& state,
+                                  const PodMemory& memory, absl::Time now);
+
+// Returns whether a registry has answered that the image is absent, forbidden or unusable here.
+bool IsPermanentPullError(const absl::Status& error);
+
+}  // namespace skiff::node

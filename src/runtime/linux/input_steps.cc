@@ -1,0 +1,93 @@
+#include "runtime/linux/input_steps.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/user_namespace.h"
+#include "runtime/linux/output_files.h"
+
+namespace skiff::runtime {
+namespace {
+
+std::vector<std::string> TransferredPaths(const ContainerFiles& files) {
+  std::vector<std::string> paths = files.inputs;
+  paths.insert(paths.end(), files.outputs.begin(), files.outputs.end());
+  return paths;
+}
+
+bool IsAtOrBelow(const std::string& path, const std::string& dir) {
+  return dir == "/" || path == dir || absl::StartsWith(path, dir + "/");
+}
+
+// `prefix` goes before relative paths.
+void AddFileSteps(const ContainerFiles& files, const std::string& prefix, Script* script) {
+  const auto full = [&prefix](const std::string& path) {
+    return absl::StartsWith(path, "/") ? path : prefix + path;
+  };
+  for (size_t i = 0; i < files.inputs.size(); ++i) {
+    script->Step({"input-file", absl::StrCat(i), full(files.inputs[i])});
+  }
+  for (const std::string& path : files.outputs) script->Step({"input-parents", full(path)});
+  script->Step({"input-end"});
+}
+
+}  // namespace
+
+absl::Status OpenInputs(const ContainerSpec& container, const ContainerPlace& place,
+                        Script* script) {
+  if (container.files.dir.empty()) return absl::OkStatus();
+  if (place.shim_version < 5) {
+    return absl::FailedPreconditionError(
+        "the pod was started by a version of Skiff that cannot pass files: recreate the pod");
+  }
+  script->Step({"input-source", container.files.dir});
+  if (container.files.has_stdin) script->Step({"input-stdin", "stdin"});
+  return absl::OkStatus();
+}
+
+absl::Status KeepFilesOutOfMounts(const ContainerSpec& container, const std::string& cwd,
+                                  std::vector<PlannedMount>* mounts) {
+  for (const std::string& given : TransferredPaths(container.files)) {
+    const std::string path = ContainerPath(cwd, given);
+    std::erase_if(*mounts, [&path](const PlannedMount& each) {
+      return each.kind == PlannedMount::Kind::kImageVolume &&
+             (IsAtOrBelow(path, each.mount.target) || IsAtOrBelow(each.mount.target, path));
+    });
+    std::vector<std::string> targets = {"/dev", "/proc", "/sys"};
+    for (const PlannedMount& each : *mounts) targets.push_back(each.mount.target);
+    for (const std::string& target : targets) {
+      if (!IsAtOrBelow(path, target)) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat("the input or output \"", given, "\" is hidden by the mount at ", target,
+                       ": choose a path in the container's own file system"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PlaceImageInputs(const ContainerSpec& container, const ContainerPlace& place,
+                              const std::string& cwd, const User& user, Script* script) {
+  if (container.files.dir.empty()) return absl::OkStatus();
+  // With one mapped ID, every file belongs to the container's user already.
+  if (!Rootless() || place.mapped_ids > 1) {
+    script->Step({"input-owner", absl::StrCat(user.uid), absl::StrCat(user.gid)});
+  }
+  script->Step({"input-parents", cwd + "/"});
+  AddFileSteps(container.files, cwd + "/", script);
+  return RecordOutputRoot(container.files.dir, {place.dir + "/upper", cwd, /*on_host=*/false});
+}
+
+absl::Status PlaceProcessInputs(const ContainerSpec& container, const std::string& work,
+                                Script* script) {
+  if (container.files.dir.empty()) return absl::OkStatus();
+  for (const std::string& path : TransferredPaths(container.files)) {
+    if (container.working_dir.empty() && !absl::StartsWith(path, "/")) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("the input or output \"", path, "\" is outside the private directory of a ",
+                     "container without an image: use a relative path and no working directory"));
+  }
+  AddFileSteps(container.files, "", script);
+  return RecordOutputRoot(container.files.dir, {work, "/", /*on_host=*/true});
+}
+
+}  // namespace skiff::runtime
