@@ -58,6 +58,12 @@ class ContainerTest(real_pods.RealPodTest):
         self.cluster.delete("job", job.name)
         eventually(lambda: not self.secrets(job))
 
+    def test_files_in_an_isolated_pod_with_a_disk_of_its_own(self):
+        result = self.result("cat in /dev/stdin > out; stat -c %u in; ls /sys/class/net", user=7,
+                             files={"in": "a"}, stdin="b", outputs=["out"], network=False,
+                             user_namespace=True, strict=True, disk="16Mi")
+        self.assertEqual((result.output, result.files), (b"7\nlo\n", {"out": b"ab"}), result)
+
     def test_inputs_leave_the_rest_of_the_image_visible(self):
         result = self.result("cat seed more /etc/passwd; pwd; echo v > /empty/v", "volume:v1",
                              workdir="/seeded", files={"more": "more\n", "/etc/passwd": "mine\n"},

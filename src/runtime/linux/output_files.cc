@@ -174,8 +174,9 @@ absl::StatusOr<std::vector<OutputFile>> ReadOutputs(const std::string& files_dir
   OutputReader reader(max_bytes, max_files, /*on_host=*/fields[1] != "0");
   std::vector<OutputFile> missing;
   SKIFF_RETURN_IF_ERROR(AsFileOwner([&]() -> absl::Status {
-    // A container that did not start has no such directory.
-    const UniqueFd root(open(fields[0].c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    // A container that did not start has no such directory. It may be the runtime's own link to a
+    // file system of a fixed size.
+    const UniqueFd root(open(fields[0].c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
     if (!root.valid() && errno != ENOENT) return ErrnoStatus(errno, fields[0]);
     for (const std::string& path : paths) {
       const std::string shown(absl::StripSuffix(path, "/"));
