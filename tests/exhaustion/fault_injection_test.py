@@ -24,15 +24,17 @@ from support import image, lan
 from support.machines import PODS
 
 SEED = int(os.environ.get("SKIFF_FAULT_SEED", "1"))
-FAULTS_PER_ROUND = int(os.environ.get("SKIFF_FAULTS_PER_ROUND", "60"))
+FAULTS_PER_ROUND = int(os.environ.get("SKIFF_FAULTS_PER_ROUND", "100"))
+ALL_KINDS = ["job", "job", "job", "server", "server", "process", "retry"]
 MEMORY_LIMIT = 64 << 20
 eventually = functools.partial(support.eventually, patience=150)
 
-# Appends one line for each run, with everything that the container must have been given.
-REPORT = ("echo $(cat /config/a /secret/b /one /sys/fs/cgroup/memory.max "
-          "/sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null) "
-          "$(busybox grep -c ' /memory tmpfs' /proc/mounts) "
-          "$(busybox ip -4 -o address | wc -l) $(wc -c </proc/timer_list) >>/shared/$NAME")
+# Appends one line for each run, with everything that the container must have been given. It runs
+# one program at a time, because a SIGCHLD would interrupt a call that waits for the injector.
+REPORT = ("busybox ip -4 -o address >/tmp/addresses; { cat /config/a /secret/b /one "
+          "/sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null; "
+          "busybox grep -c ' /memory tmpfs' /proc/mounts; wc -l </tmp/addresses; "
+          "wc -c </proc/timer_list; } >/tmp/report; busybox xargs </tmp/report >>/shared/$NAME")
 REPORTED = f"config secret config {MEMORY_LIMIT} 1 2 0"
 
 
@@ -116,7 +118,7 @@ class InjectionCase(one_worker.WorkerCase):
                             nodeName="worker", runtimeClassName="process")
             self.api.call("POST", PODS, pod)
             return name
-        script = {"job": "exit 7", "retry": "[ $(wc -l </shared/$NAME) = 2 ]",
+        script = {"job": "exit 7", "retry": "! mkdir /shared/$NAME.first",
                   "server": "trap exit TERM; busybox httpd -p 80; sleep 1000 & wait"}[kind]
         container = {
             "env": [{"name": "NAME", "value": name}],
@@ -156,7 +158,7 @@ class InjectionCase(one_worker.WorkerCase):
         self.assertEqual(runs, [REPORTED] * (2 if kind == "retry" else 1), (name, ended))
         self.assertEqual(ended.get("exitCode"), {"server": None, "retry": 0}.get(kind, 7), name)
 
-    def create_pods(self, kinds=("job", "job", "job", "server", "server", "process", "retry")):
+    def create_pods(self, kinds=ALL_KINDS):
         return [self.create_pod(kind) for kind in kinds]
 
     def settle(self, names):
@@ -197,10 +199,15 @@ class FaultInjection(InjectionCase):
             before = len(policy.left)
             with self.faults(policy):
                 policy.budget = FAULTS_PER_ROUND
-                names = self.create_pods()
+                # Most failures in the shim use up a container. A pod that restarts would spend
+                # minutes in back-off, so it joins when few of them are left.
+                in_shim = sum(call.caller == "shim" for call in policy.left)
+                names = self.create_pods(ALL_KINDS if in_shim < 3 else
+                                         ["job"] * min(in_shim, 24) + ["server", "process"] * 3)
                 self.settle(names)
                 policy.budget = FAULTS_PER_ROUND
                 self.remove(names)
+            print(f"{len(policy.left)} calls are left", flush=True)
             policy.hurry()
             rounds_without_progress += len(policy.left) == before
         self.assertEqual(policy.left, {})
@@ -228,7 +235,7 @@ class FaultInjection(InjectionCase):
         self.injector.policy = None
         own = sorted({call for call in calls if "/skiff" in call.target or "NETLINK" in call.target
                       or call.target.startswith(("/proc", "/sys/fs")) or call.name == "clone3"})
-        for chosen in self.rng.sample(own, min(len(own), FAULTS_PER_ROUND // 3)):
+        for chosen in self.rng.sample(own, min(len(own), 20)):
             self.worker.stop(signal.SIGKILL)
             once = [chosen]
             self.start_policy = lambda call, once=once: call in once and once.pop()
