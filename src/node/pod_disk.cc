@@ -33,7 +33,7 @@ absl::Status MakeDiskDirectory(const std::string& path) {
 
 absl::Status MountPodDisk(const corev1::Pod& pod, const std::string& volumes_dir) {
   const std::string disk = PodDiskDir(volumes_dir);
-  if (runtime::IsMountRoot(disk)) return absl::OkStatus();
+  if (absl::Status error; runtime::IsMountRoot(disk, &error) || !error.ok()) return error;
   SKIFF_RETURN_IF_ERROR(MakeVolumesDir(volumes_dir));
   SKIFF_RETURN_IF_ERROR(MakeDiskDirectory(disk));
   const absl::Status mounted = runtime::MountBoundedDisk(disk, PodDiskBytes(pod));

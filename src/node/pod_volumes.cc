@@ -89,6 +89,7 @@ void PodVolumes::FetchReferences(const api::ObjectPtr& pod, std::vector<std::str
 }
 
 void PodVolumes::Refresh(const std::string& uid) {
+  static constexpr absl::Duration kRefreshRetry = absl::Seconds(10);
   const PodRecordPtr pod = node_.Find(uid);
   pod->stale_volumes = false;
   pod->busy = true;
@@ -117,6 +118,15 @@ void PodVolumes::Refresh(const std::string& uid) {
               if (status.ok()) return;
               node_.RecordEvent(*node_.Find(uid), "Warning", "FailedMount",
                                 absl::StrCat("volumes stay as they were: ", status.message()));
+              if (!awaiting_retry_.insert(uid).second) return;
+              node_.loop->PostAfter(kRefreshRetry, [this, alive = node_.alive, uid] {
+                if (!*alive) return;
+                awaiting_retry_.erase(uid);
+                const PodRecordPtr again = node_.Find(uid);
+                if (again == nullptr) return;
+                again->stale_volumes = true;
+                node_.workers.Sync(uid);
+              });
             });
       });
 }

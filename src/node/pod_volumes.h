@@ -44,6 +44,7 @@ class PodVolumes {
   const NodeContext& node_;
   TokenCache tokens_;
   std::map<std::string, Followed> followed_;  // By "NAMESPACE/configmaps/NAME".
+  std::set<std::string> awaiting_retry_;      // The pods whose last refresh failed.
 };
 
 }  // namespace skiff::node

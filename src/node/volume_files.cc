@@ -153,9 +153,11 @@ absl::Status PublishFiles(const std::string& dir, const VolumeFiles& files,
   const std::string old = Shown(dir);
   if (!IsShown(dir, files, group)) {
     int number = 0;
-    if (absl::StartsWith(old, kVersion)) absl::SimpleAtoi(old.substr(3), &number);
+    if (!absl::StartsWith(old, kVersion) || !absl::SimpleAtoi(old.substr(3), &number)) number = 0;
     const std::string version = absl::StrCat(kVersion, number + 1);
     SKIFF_RETURN_IF_ERROR(WriteVersion(absl::StrCat(dir, "/", version), files, group));
+    // A volume that has `..data` counts as complete.
+    if (old.empty()) SKIFF_RETURN_IF_ERROR(LinkNames(dir, files));
     const std::string next = absl::StrCat(dir, "/", kNewData);
     unlink(next.c_str());
     if (symlink(version.c_str(), next.c_str()) != 0 ||

@@ -192,7 +192,9 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
                      "\" is not supported by this node: leave it out or use Memory"));
   }
   if (source.medium() == "Memory" && !Rootless()) {
-    if (runtime::IsMountRoot(dir) && IsTmpfs(dir)) return absl::OkStatus();
+    absl::Status error;
+    if (runtime::IsMountRoot(dir, &error) && IsTmpfs(dir)) return absl::OkStatus();
+    SKIFF_RETURN_IF_ERROR(error);  // A second tmpfs would hide the files of the first.
     SKIFF_RETURN_IF_ERROR(MakeDir(dir, 0777));
     SKIFF_ASSIGN_OR_RETURN(const api::Quantity limit,
                            api::Quantity::FromProto(source.size_limit()));

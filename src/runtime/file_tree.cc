@@ -227,7 +227,11 @@ class Regrouping : public TreeWalk {
 
 }  // namespace
 
-bool IsMountRoot(const std::string& path) { return IsMountRootAt(AT_FDCWD, path.c_str()); }
+bool IsMountRoot(const std::string& path, absl::Status* error) {
+  const std::optional<FileFacts> facts = Inspect(AT_FDCWD, path.c_str());
+  if (!facts.has_value() && errno != ENOENT && error != nullptr) *error = ErrnoStatus(errno, path);
+  return facts.has_value() && facts->is_mount_root;
+}
 
 absl::Status GiveTreeToGroup(const std::string& dir, gid_t group) {
   return AsFileOwner([&] { return Regrouping(MappedId(group)).Apply(dir); });

@@ -27,7 +27,8 @@ absl::Status RemoveTree(const std::string& path);
 absl::Status GiveTreeToGroup(const std::string& dir, gid_t group);
 
 // Returns whether something is mounted on the path. Does not wait for a network file system.
-bool IsMountRoot(const std::string& path);
+// A failure other than a missing path is stored in `*error`.
+bool IsMountRoot(const std::string& path, absl::Status* error = nullptr);
 
 // Creates a directory for unrelated, short-lived subdirectories, and asks ext4 to spread them over
 // its block groups (chattr +T). Without a journal, ext4 looks at every recently deleted inode of a

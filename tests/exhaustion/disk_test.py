@@ -41,6 +41,21 @@ class Disk(one_worker.WorkerCase):
         eventually(lambda: self.container("again")["restartCount"] > 0
                    and "running" in self.container("again")["state"])
 
+    def test_a_volume_is_updated_once_there_is_room(self):
+        self.mount_disk("100m")
+        self.join("--eviction-hard", "none")
+        maps = f"{one_worker.CLUSTER}/configmaps"
+        self.api.call("POST", maps, {"metadata": {"name": "config"}, "data": {"a": "old"}})
+        self.create("reader", "until busybox grep new /config/a; do sleep 0.1; done",
+                    {"volumeMounts": [{"name": "config", "mountPath": "/config"}]},
+                    volumes=[{"name": "config", "configMap": {"name": "config"}}])
+        eventually(lambda: self.api.phase("reader"), "Running")
+        self.fill_disk()
+        self.api.call("PATCH", f"{maps}/config", {"data": {"a": "new" * 100_000}})
+        eventually(lambda: "FailedMount" in str(self.api.get(f"{one_worker.CLUSTER}/events")))
+        (self.worker.data / "filler").unlink()
+        self.assertEqual(self.result("reader")["exitCode"], 0)
+
     def test_a_log_stays_bounded_while_skiff_is_stopped(self):
         self.join()
         self.create("talker", f"{UNTIL_GO}; yes {PADDING} | head -n 80000; echo last; "
