@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "cli/commands.h"
+#include "cli/eviction_defaults.h"
 #include "cli/heap.h"
 #include "cli/kubeconfig_file.h"
 #include "cli/running_cluster.h"
@@ -240,6 +241,9 @@ absl::Status Dev(const DevOptions& options) {
 absl::Status Server(const ServerOptions& options) {
   ClusterOptions cluster = OptionsOf(options.cluster);
   SKIFF_ASSIGN_OR_RETURN(cluster.runtime, RuntimeOf(options.cluster.runtime));
+  if (cluster.eviction_hard.empty() && cluster.runtime != RuntimeKind::kFake) {
+    cluster.eviction_hard = DefaultServerEviction(cluster.data_dir);
+  }
   cluster.member.emplace();
   cluster.member->name =
       options.name.empty() ? skiff::cluster::DefaultServerName(cluster.data_dir) : options.name;

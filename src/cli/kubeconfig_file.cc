@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
+#include <iostream>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
@@ -111,6 +112,17 @@ absl::Status ReplaceFile(const std::string& path, const std::string& text) {
   return errno == EBUSY ? WriteInPlace(path, text) : ErrnoStatus(errno, what);
 }
 
+// For a full disk: it needs no new block unless the text has grown. It is not atomic.
+absl::Status OverwriteAllocated(const std::string& path, const std::string& text) {
+  const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  const off_t size = std::ssize(text);
+  if (fd.valid() && fallocate(fd.get(), FALLOC_FL_KEEP_SIZE, 0, size) == 0 &&
+      WriteFully(fd.get(), text) && ftruncate(fd.get(), size) == 0) {
+    return absl::OkStatus();
+  }
+  return ErrnoStatus(ENOSPC, "cannot write kubeconfig " + path);
+}
+
 absl::Status CreateLockFile(const std::string& lock) {
   for (int attempt = 0; attempt < kLockAttempts; ++attempt) {
     const UniqueFd fd(open(lock.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
@@ -133,14 +145,7 @@ bool IsStreamPath(const std::string& path) {
   return stat(path.c_str(), &facts) == 0 && (S_ISCHR(facts.st_mode) || S_ISFIFO(facts.st_mode));
 }
 
-}  // namespace
-
-absl::Status CheckKubeconfigFile(const std::string& path) {
-  return IsStreamPath(path) ? absl::OkStatus() : ReadConfigFile(path).status();
-}
-
-absl::Status MergeIntoKubeconfig(const std::string& path, const std::string& kubeconfig) {
-  if (IsStreamPath(path)) return WriteInPlace(path, kubeconfig);
+absl::Status MergeIntoRegularFile(const std::string& path, const std::string& kubeconfig) {
   std::error_code error;
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
   const std::string lock = path + ".lock";
@@ -150,7 +155,23 @@ absl::Status MergeIntoKubeconfig(const std::string& path, const std::string& kub
   SKIFF_ASSIGN_OR_RETURN(const std::string text, MergedText(std::move(config), kubeconfig));
   // A symbolic link stays, and its target is written.
   const std::filesystem::path target = std::filesystem::canonical(path, error);
-  return ReplaceFile(error ? path : target.string(), text);
+  const absl::Status replaced = ReplaceFile(error ? path : target.string(), text);
+  return absl::IsResourceExhausted(replaced) && !error ? OverwriteAllocated(path, text) : replaced;
+}
+
+}  // namespace
+
+absl::Status CheckKubeconfigFile(const std::string& path) {
+  return IsStreamPath(path) ? absl::OkStatus() : ReadConfigFile(path).status();
+}
+
+absl::Status MergeIntoKubeconfig(const std::string& path, const std::string& kubeconfig) {
+  if (IsStreamPath(path)) return WriteInPlace(path, kubeconfig);
+  absl::Status merged = MergeIntoRegularFile(path, kubeconfig);
+  if (!absl::IsResourceExhausted(merged) || access(path.c_str(), F_OK) != 0) return merged;
+  // The cluster must start on a full disk, and the credentials of its last start remain valid.
+  std::cerr << "Warning: " << merged.message() << "; it is left as it was" << std::endl;
+  return absl::OkStatus();
 }
 
 }  // namespace skiff::cli

@@ -1,5 +1,8 @@
 #include "node/evictor.h"
 
+#include <sys/statvfs.h>
+#include <unistd.h>
+
 #include "absl/strings/str_cat.h"
 #include "api/conditions.h"
 #include "node/eviction.h"
@@ -12,6 +15,9 @@ namespace {
 constexpr absl::Duration kPressureCheckPeriod = absl::Seconds(2);
 // A condition outlasts its cause by this long, so that it does not oscillate.
 constexpr absl::Duration kPressureTransitionPeriod = absl::Minutes(5);
+// Evicting a pod with less on disk frees almost nothing, so it is spared during a short shortage.
+constexpr int64_t kNegligibleDiskBytes = 1 << 20;
+constexpr absl::Duration kShortDiskShortage = absl::Seconds(30);
 
 struct PressureReport {
   const char* condition;
@@ -83,6 +89,11 @@ void Evictor::CheckPressure() {
 
 void Evictor::OnShortages(const std::vector<Shortage>& shortages) {
   UpdatePressureConditions(shortages);
+  const absl::Duration now = node_.loop->clock().Monotonic();
+  const bool of_disk = !shortages.empty() && shortages.front().signal == PressureSignal::kDisk;
+  disk_short_since_ = of_disk ? std::optional(disk_short_since_.value_or(now)) : std::nullopt;
+  const int64_t least_usage =
+      of_disk && now - *disk_short_since_ < kShortDiskShortage ? kNegligibleDiskBytes : 0;
   // What an evicted pod holds is free only after it has been released.
   const bool evicting = std::any_of(node_.pods.begin(), node_.pods.end(), [](const auto& entry) {
     const PodRecord& pod = *entry.second;
@@ -98,20 +109,21 @@ void Evictor::OnShortages(const std::vector<Shortage>& shortages) {
   }
   if (pods.empty()) return CheckPressureLater();
   // Measuring disk use may take long, so it gets a thread of its own.
-  slow_pool_->Run(
-      [this, alive = node_.alive, shortage = shortages.front(), pods = std::move(pods)] {
-        std::vector<EvictionCandidate> candidates;
-        candidates.reserve(pods.size());
-        for (const auto& [pod, places] : pods) {
-          candidates.push_back({pod.object, UsageOfScarce(shortage.signal, pod, places)});
-        }
-        node_.loop->Post([this, alive, shortage,
-                          ranked = RankForEviction(shortage.signal, std::move(candidates))] {
+  slow_pool_->Run([this, alive = node_.alive, least_usage, shortage = shortages.front(),
+                   pods = std::move(pods)] {
+    std::vector<EvictionCandidate> candidates;
+    candidates.reserve(pods.size());
+    for (const auto& [pod, places] : pods) {
+      const int64_t usage = UsageOfScarce(shortage.signal, pod, places);
+      if (usage >= least_usage) candidates.push_back({pod.object, usage});
+    }
+    node_.loop->Post(
+        [this, alive, shortage, ranked = RankForEviction(shortage.signal, std::move(candidates))] {
           if (!*alive || !node_.running) return;
           if (!ranked.empty()) EvictForPressure(ranked.front().pod->meta().uid(), shortage);
           CheckPressureLater();
         });
-      });
+  });
 }
 
 void Evictor::EvictForPressure(const std::string& uid, const Shortage& shortage) {
@@ -153,7 +165,8 @@ void Evictor::UpdatePressureConditions(const std::vector<Shortage>& shortages) {
 
 void Evictor::DescribePressure(const corev1::NodeStatus& before, corev1::NodeStatus* status) const {
   for (const PressureReport& report : kPressureReports) {
-    if (!shortage_seen_at_.contains(report.condition)) continue;
+    const bool full = disk_full_ && absl::string_view(report.condition) == "DiskPressure";
+    if (!full && !shortage_seen_at_.contains(report.condition)) continue;
     auto* condition = api::SetCondition(report.condition, "True", report.reason, report.message,
                                         node_.loop->clock().Now(), status->mutable_conditions());
     const auto* earlier = api::FindCondition(before.conditions(), report.condition);
@@ -172,7 +185,24 @@ bool Evictor::RejectsForPressure(PodRecord& pod) {
   return false;
 }
 
+void Evictor::CheckForFullDisk() {
+  const std::vector<EvictionThreshold>& thresholds = node_.options.eviction_thresholds;
+  if (!node_.MeasuresMachine() ||
+      std::any_of(thresholds.begin(), thresholds.end(), [](const auto& threshold) {
+        return threshold.signal == PressureSignal::kDisk;
+      })) {
+    return;
+  }
+  struct statvfs disk {};
+  if (statvfs(node_.options.state_dir.c_str(), &disk) != 0 || disk.f_blocks == 0) return;
+  const uint64_t blocks = geteuid() == 0 ? disk.f_bfree : disk.f_bavail;
+  const bool full =
+      blocks * disk.f_frsize < kNegligibleDiskBytes || (disk.f_files != 0 && disk.f_favail == 0);
+  if (std::exchange(disk_full_, full) != full) conditions_changed_();
+}
+
 void Evictor::MeasureDisks() {
+  CheckForFullDisk();
   for (const auto& [uid, pod] : node_.pods) {
     if (pod->object == nullptr || measuring_.contains(uid) || pod->memory.eviction) continue;
     if (!AnyRunning(pod->state) || !HasDiskLimits(pod->object->As<corev1::Pod>().spec())) continue;

@@ -30,9 +30,10 @@ class Evictor {
   // Checks the thresholds periodically from now on, if the node has any.
   void CheckPressureLater();
   // Checks the disk limits of running pods once.
+  // A node without a threshold for its disk also checks whether that is full.
   void MeasureDisks();
 
-  bool UnderPressure() const { return !shortage_seen_at_.empty(); }
+  bool UnderPressure() const { return !shortage_seen_at_.empty() || disk_full_; }
   // Sets the conditions that hold. Those in `before` keep their transition times.
   void DescribePressure(const corev1::NodeStatus& before, corev1::NodeStatus* status) const;
   // Rejects a new pod that the current conditions do not admit, and returns whether it did.
@@ -40,6 +41,7 @@ class Evictor {
 
  private:
   void CheckPressure();
+  void CheckForFullDisk();
   void OnShortages(const std::vector<Shortage>& shortages);
   void UpdatePressureConditions(const std::vector<Shortage>& shortages);
   void EvictForPressure(const std::string& uid, const Shortage& shortage);
@@ -51,6 +53,8 @@ class Evictor {
   const std::function<void()> conditions_changed_;
   // By pressure condition, while it holds: the monotonic time at which its threshold was last met.
   std::map<std::string, absl::Duration> shortage_seen_at_;
+  std::optional<absl::Duration> disk_short_since_;  // While nodefs.available is met.
+  bool disk_full_ = false;  // Without a threshold it is reported, and no pod is evicted for it.
   std::set<std::string> measuring_;  // The uids of pods whose disk use is being measured.
 };
 

@@ -185,6 +185,10 @@ absl::Status FindDamagedTable(const std::string& dir, const rocksdb::Status& ope
   return absl::OkStatus();
 }
 
+absl::Status DiskFullError(absl::string_view dir) {
+  return absl::ResourceExhaustedError(absl::StrCat(dir, ": the disk is full: free some space"));
+}
+
 absl::Status FromRocks(const rocksdb::Status& status, absl::string_view dir) {
   if (status.ok()) return absl::OkStatus();
   const std::string text = status.ToString();
@@ -193,8 +197,9 @@ absl::Status FromRocks(const rocksdb::Status& status, absl::string_view dir) {
     return absl::ResourceExhaustedError(
         absl::StrCat(dir, ": this process has too many files open: raise its limit (ulimit -n)"));
   }
-  if (status.IsNoSpace() || absl::StrContains(text, "No space left")) {
-    return absl::ResourceExhaustedError(absl::StrCat(dir, ": the disk is full: free some space"));
+  if (status.IsNoSpace() || absl::StrContains(text, "No space left") ||
+      absl::StrContains(text, "quota exceeded")) {
+    return DiskFullError(dir);
   }
   if (absl::StrContains(text, "lock hold by current process")) {
     return absl::FailedPreconditionError(

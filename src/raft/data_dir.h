@@ -28,4 +28,7 @@ absl::Status UnknownFormat(absl::string_view dir, absl::string_view format);
 // A RocksDB error as a Status that names `dir`.
 absl::Status FromRocks(const rocksdb::Status& status, absl::string_view dir);
 
+// What FromRocks returns when the disk has no space or inode left, or a quota is used up.
+absl::Status DiskFullError(absl::string_view dir);
+
 }  // namespace skiff::raft

@@ -22,8 +22,9 @@ namespace {
 // passes, too.
 rocksdb::Status Passing(const rocksdb::Status& status) {
   const std::string text = status.ToString();
-  if (!status.IsIOError() || !absl::StrContains(text, kTooManyFiles)) return status;
-  return rocksdb::Status::NoSpace(text);
+  const bool passes = absl::StrContains(text, kTooManyFiles) ||
+                      absl::StrContains(text, "No space left");  // No inode, for a new file.
+  return status.IsIOError() && passes ? rocksdb::Status::NoSpace(text) : status;
 }
 
 rocksdb::Status FromStatus(const absl::Status& status) {
@@ -123,8 +124,12 @@ class ThreadedEnv final : public OwnedEnv {
   }
   rocksdb::Status LockFile(const std::string& path, rocksdb::FileLock** lock) override {
     if (lock_ == nullptr || path != lock_path_) return target()->LockFile(path, lock);
-    *lock = std::exchange(lock_, nullptr);
+    *lock = lock_;
     return rocksdb::Status::OK();
+  }
+  // The lock outlasts a DB::Open that fails, since the database may be open for reading.
+  rocksdb::Status UnlockFile(rocksdb::FileLock* lock) override {
+    return lock == lock_ ? rocksdb::Status::OK() : target()->UnlockFile(lock);
   }
 
   void SetBackgroundThreads(int, Priority) override {}
@@ -178,7 +183,7 @@ class ThreadedEnv final : public OwnedEnv {
   }
 
   std::string lock_path_;
-  rocksdb::FileLock* lock_ = nullptr;  // Until DB::Open takes it.
+  rocksdb::FileLock* lock_ = nullptr;
   std::string spare_path_;
   Mutex logs_mutex_;
   std::unique_ptr<WalList> logs_ ABSL_GUARDED_BY(logs_mutex_);

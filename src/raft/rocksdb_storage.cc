@@ -1,6 +1,7 @@
 #include "raft/rocksdb_storage.h"
 
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -30,6 +31,13 @@ class NoDiary final : public rocksdb::Logger {
   void Logv(const char*, va_list) override {}
 };
 
+// A read-only database is closed after the writable one has opened, and must leave its files alone.
+class EnvWithoutDeletion final : public rocksdb::EnvWrapper {
+ public:
+  using EnvWrapper::EnvWrapper;
+  rocksdb::Status DeleteFile(const std::string&) override { return rocksdb::Status::OK(); }
+};
+
 using rocksdb::Slice;
 
 constexpr char kFormat[] = "3";
@@ -42,6 +50,17 @@ constexpr absl::string_view kRowsPrefix = "rows-";
 constexpr absl::string_view kCheckpointRow("\0", 1);  // Before every row.
 constexpr size_t kEntryHeader = 9;                    // Term and type.
 constexpr size_t kReadahead = 4 << 20;
+// With less, RocksDB cannot start a write-ahead log and keep a spare one.
+constexpr uint64_t kLeastFreeBytes = 2 << 20;
+// Free space says nothing about a quota, so LeaveReserve also tries on every so many calls.
+constexpr int kAttemptsToSkip = 30;
+
+// Includes the blocks that only root may use.
+uint64_t FreeBytes(const std::string& dir) {
+  struct statvfs disk {};
+  if (statvfs(dir.c_str(), &disk) != 0 || disk.f_blocks == 0) return ~uint64_t{0} / 2;
+  return uint64_t{disk.f_bfree} * disk.f_frsize;
+}
 
 std::string BigEndian(uint64_t value) {
   std::string out;
@@ -197,20 +216,30 @@ absl::StatusOr<std::unique_ptr<RocksdbStorage>> RocksdbStorage::Open(const std::
   storage->env_ = NewOwnedEnv();
   SKIFF_RETURN_IF_ERROR(storage->Error(storage->env_->CreateDirIfMissing(dir)));
   SKIFF_RETURN_IF_ERROR(storage->Error(storage->env_->LockAhead(dir)));
-  SKIFF_RETURN_IF_ERROR(storage->OpenDatabase());
+  SKIFF_ASSIGN_OR_RETURN(storage->verified_, CheckDataDir(dir));
+  SKIFF_RETURN_IF_ERROR(storage->reserve_.Open(dir));
+  absl::Status opened = storage->verified_ && FreeBytes(dir) < kLeastFreeBytes
+                            ? DiskFullError(dir)
+                            : storage->OpenDatabase(/*read_only=*/false);
+  if (opened == DiskFullError(dir) && storage->verified_) {
+    opened = storage->OpenDatabase(/*read_only=*/true);
+  }
+  SKIFF_RETURN_IF_ERROR(opened);
+  storage->on_reserve_ = storage->read_only_ || storage->reserve_.used() > 0;
   SKIFF_RETURN_IF_ERROR(storage->VerifyTables());
   SKIFF_RETURN_IF_ERROR(storage->FindFormat(format1));
   SKIFF_RETURN_IF_ERROR(MarkDataDir(dir));
   return storage;
 }
 
-absl::Status RocksdbStorage::OpenDatabase() {
-  SKIFF_ASSIGN_OR_RETURN(const bool verified, CheckDataDir(dir_));
+// Replaces the open database, if there is one and the new one opens.
+absl::Status RocksdbStorage::OpenDatabase(bool read_only) {
   rocksdb::Options options = DatabaseOptions();
-  options.env = env_.get();
+  if (read_only) read_only_env_ = std::make_unique<EnvWithoutDeletion>(env_.get());
+  options.env = read_only ? read_only_env_.get() : env_.get();
   // What was verified has nothing broken in it that could be tolerated.
-  options.wal_recovery_mode = verified ? rocksdb::WALRecoveryMode::kAbsoluteConsistency
-                                       : rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  options.wal_recovery_mode = verified_ ? rocksdb::WALRecoveryMode::kAbsoluteConsistency
+                                        : rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   std::vector<std::string> names;
   std::error_code error;
   if (std::filesystem::exists(absl::StrCat(dir_, "/CURRENT"), error)) {
@@ -238,13 +267,18 @@ absl::Status RocksdbStorage::OpenDatabase() {
   rocksdb::Status opened;
   {
     const WithoutSignals none;
-    opened = rocksdb::DB::Open(options, dir_, descriptors, &handles, &db);
+    opened = read_only ? rocksdb::DB::OpenForReadOnly(options, dir_, descriptors, &handles, &db)
+                       : rocksdb::DB::Open(options, dir_, descriptors, &handles, &db);
   }
   if (opened.IsCorruption()) SKIFF_RETURN_IF_ERROR(FindDamagedTable(dir_, opened));
   SKIFF_RETURN_IF_ERROR(Error(opened));
+  MutexLock lock(&read_mutex_);
+  CloseDatabase();
+  read_only_ = read_only;
   db_.reset(db);
   for (size_t i = 0; i < names.size(); ++i) families_.push_back({names[i], handles[i]});
   log_ = family("log");
+  rows_family_ = family(rows_);
   return absl::OkStatus();
 }
 
@@ -271,6 +305,7 @@ absl::Status RocksdbStorage::VerifyTables() {
 
 absl::Status RocksdbStorage::FindFormat(const Format1& format1) {
   SKIFF_ASSIGN_OR_RETURN(const std::string format, Get("state", kFormatKey));
+  if (read_only_ && (format.empty() || format == "1" || format == "2")) return DiskFullError(dir_);
   if (format.empty()) {
     rows_ = absl::StrCat(kRowsPrefix, 1);
     if (family(rows_) == nullptr) SKIFF_RETURN_IF_ERROR(CreateFamily(rows_));
@@ -293,6 +328,7 @@ absl::Status RocksdbStorage::FindFormat(const Format1& format1) {
   SKIFF_ASSIGN_OR_RETURN(const Checkpoint checkpoint, ReadCheckpoint());
   floor_->store(checkpoint.index);
   rows_family_ = family(rows_);
+  if (read_only_) return absl::OkStatus();
   const std::vector<Family> families = families_;
   for (const Family& other : families) {  // Staged before a crash, or of format 1.
     const bool rows = absl::StartsWith(other.name, kRowsPrefix) || other.name == "objects";
@@ -375,9 +411,11 @@ absl::Status RocksdbStorage::AddOldEntries(const Format1& format1, Index applied
   return Error(it->status());
 }
 
-RocksdbStorage::~RocksdbStorage() {
+RocksdbStorage::~RocksdbStorage() { CloseDatabase(); }
+
+void RocksdbStorage::CloseDatabase() {
   if (db_ == nullptr) return;
-  for (const Family& family : families_) {
+  for (const Family& family : std::exchange(families_, {})) {
     db_->DestroyColumnFamilyHandle(family.handle).PermitUncheckedError();
   }
   db_->Close().PermitUncheckedError();
@@ -408,20 +446,28 @@ absl::StatusOr<Persistent> RocksdbStorage::Load() {
   rocksdb::ReadOptions options;
   options.readahead_size = kReadahead;
   const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(options, log_));
-  for (it->Seek(BigEndian(last_ + 1)); it->Valid(); it->Next()) {
-    const std::optional<Entry> entry = DecodeEntry(it->key(), it->value());
-    if (!entry || entry->index != last_ + 1) {
-      return absl::DataLossError(
-          absl::StrCat(dir_, ": log entry ", last_ + 1, " is missing or damaged; ", kRemedy));
-    }
-    out.log.push_back({entry->term, static_cast<uint32_t>(entry->data.size()), std::nullopt});
-    if (entry->type == EntryType::kConfig) {
-      SKIFF_ASSIGN_OR_RETURN(out.log.back().config, DecodeConfig(entry->data));
-    }
-    last_ = entry->index;
+  const DiskWrite reserved = reserve_.Contents();
+  const Index end = reserve_.FirstIndex().value_or(~Index{0});
+  for (it->Seek(BigEndian(last_ + 1)); it->Valid() && last_ + 1 < end; it->Next()) {
+    SKIFF_RETURN_IF_ERROR(AddToLog(DecodeEntry(it->key(), it->value()).value_or(Entry()), &out));
   }
   SKIFF_RETURN_IF_ERROR(Error(it->status()));
+  for (const Entry& entry : reserved.append) SKIFF_RETURN_IF_ERROR(AddToLog(entry, &out));
+  if (reserved.hard_state) out.hard_state = *reserved.hard_state;
   return out;
+}
+
+absl::Status RocksdbStorage::AddToLog(const Entry& entry, Persistent* out) {
+  if (entry.index != last_ + 1) {
+    return absl::DataLossError(
+        absl::StrCat(dir_, ": log entry ", last_ + 1, " is missing or damaged; ", kRemedy));
+  }
+  out->log.push_back({entry.term, static_cast<uint32_t>(entry.data.size()), std::nullopt});
+  if (entry.type == EntryType::kConfig) {
+    SKIFF_ASSIGN_OR_RETURN(out->log.back().config, DecodeConfig(entry.data));
+  }
+  last_ = entry.index;
+  return absl::OkStatus();
 }
 
 absl::Status RocksdbStorage::ReadRows(
@@ -438,14 +484,21 @@ absl::Status RocksdbStorage::ReadRows(
 
 absl::Status RocksdbStorage::Read(Index from, Index to,
                                   absl::FunctionRef<absl::Status(Entry entry)> visit) const {
+  MutexLock lock(&read_mutex_);
+  const Index end = std::min(to, reserve_.FirstIndex().value_or(~Index{0}) - 1);
   const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(rocksdb::ReadOptions(), log_));
   Index index = from;
-  for (it->Seek(BigEndian(from)); index <= to && it->Valid(); it->Next(), ++index) {
+  for (it->Seek(BigEndian(from)); index <= end && it->Valid(); it->Next(), ++index) {
     std::optional<Entry> entry = DecodeEntry(it->key(), it->value());
     if (!entry || entry->index != index) break;
     SKIFF_RETURN_IF_ERROR(visit(*std::move(entry)));
   }
   SKIFF_RETURN_IF_ERROR(Error(it->status()));
+  for (; index <= to; ++index) {
+    std::optional<Entry> entry = reserve_.Find(index);
+    if (!entry) break;
+    SKIFF_RETURN_IF_ERROR(visit(*std::move(entry)));
+  }
   if (index > to) return absl::OkStatus();
   if (from <= floor_->load()) {
     return absl::OutOfRangeError(absl::StrCat(dir_, ": log entry ", index, " is compacted away"));
@@ -456,6 +509,55 @@ absl::Status RocksdbStorage::Read(Index from, Index to,
 
 absl::Status RocksdbStorage::Write(const DiskWrite& write) {
   if (!write.hard_state && write.append.empty()) return absl::OkStatus();
+  if (on_reserve_) {
+    if (reserve_.Append(write).ok()) return absl::OkStatus();
+    SKIFF_RETURN_IF_ERROR(LeaveReserve());
+  }
+  absl::Status status = WriteToDatabase(write);
+  if (status.ok() || status != DiskFullError(dir_) || reserve_.capacity() == 0) return status;
+  on_reserve_ = true;
+  free_at_failure_ = FreeBytes(dir_);
+  // The owner did not know that the disk is full, so this write may be of any kind.
+  const bool small = BatchBytes(write) <= reserve_.capacity() / 16;
+  return small && reserve_.Append(write).ok() ? absl::OkStatus() : status;
+}
+
+std::optional<double> RocksdbStorage::ReserveUse() const {
+  if (!on_reserve_) return std::nullopt;
+  const uint64_t capacity = reserve_.capacity();
+  return capacity == 0 ? 1 : static_cast<double>(reserve_.used()) / static_cast<double>(capacity);
+}
+
+absl::Status RocksdbStorage::LeaveReserve() {
+  if (!on_reserve_) return absl::OkStatus();
+  const uint64_t free = FreeBytes(dir_);
+  if (free < kLeastFreeBytes ||
+      (free < free_at_failure_ + kLeastFreeBytes && ++skipped_attempts_ < kAttemptsToSkip)) {
+    free_at_failure_ = std::min(free_at_failure_, free);
+    return DiskFullError(dir_);
+  }
+  skipped_attempts_ = 0;
+  absl::Status moved = MoveReserveToDatabase();
+  free_at_failure_ = std::min(free, FreeBytes(dir_));
+  on_reserve_ = !moved.ok();
+  return moved;
+}
+
+// A crash before the reserve is cleared only makes the next start repeat the same write.
+absl::Status RocksdbStorage::MoveReserveToDatabase() {
+  if (read_only_) SKIFF_RETURN_IF_ERROR(OpenDatabase(/*read_only=*/false));
+  DiskWrite write = reserve_.Contents();
+  // After a restart, RocksDB may hold more entries than Load has counted.
+  if (const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(rocksdb::ReadOptions(), log_));
+      it->SeekToLast(), it->Valid()) {
+    write.tail = std::max(write.tail, FromBigEndian(View(it->key())));
+  }
+  SKIFF_RETURN_IF_ERROR(WriteToDatabase(write));
+  MutexLock lock(&read_mutex_);
+  return reserve_.Clear();
+}
+
+absl::Status RocksdbStorage::WriteToDatabase(const DiskWrite& write) {
   rocksdb::WriteBatch batch(BatchBytes(write));
   if (write.hard_state) {
     batch.Put(family("state"), kHardStateKey, Pair(write.hard_state->term, write.hard_state->vote));
@@ -473,6 +575,7 @@ absl::Status RocksdbStorage::Write(const DiskWrite& write) {
 
 absl::Status RocksdbStorage::WriteCheckpoint(const Checkpoint& checkpoint,
                                              const std::vector<Row>& rows) {
+  if (on_reserve_) return DiskFullError(dir_);  // It may stand for entries that RocksDB lacks.
   const Row first = CheckpointRow(checkpoint);
   // A start removes what ends like this.
   const std::string path = absl::StrCat(dir_, "/rows.sst.new");
@@ -489,6 +592,7 @@ absl::Status RocksdbStorage::WriteCheckpoint(const Checkpoint& checkpoint,
 }
 
 absl::Status RocksdbStorage::Stage(const std::vector<Row>& rows, bool first) {
+  SKIFF_RETURN_IF_ERROR(LeaveReserve());
   if (first) {
     if (!staged_.empty()) SKIFF_RETURN_IF_ERROR(DropFamily(std::exchange(staged_, "")));
     const std::string name = UnusedRowsFamily();
@@ -502,6 +606,7 @@ absl::Status RocksdbStorage::Stage(const std::vector<Row>& rows, bool first) {
 }
 
 absl::Status RocksdbStorage::Install(const Checkpoint& checkpoint, const HardState& hard_state) {
+  SKIFF_RETURN_IF_ERROR(LeaveReserve());
   if (staged_.empty()) SKIFF_RETURN_IF_ERROR(Stage({}, /*first=*/true));
   rocksdb::WriteBatch batch;
   PutRow(family(staged_), CheckpointRow(checkpoint), &batch);

@@ -16,6 +16,9 @@
 // logs and MANIFEST are chunked files (chunked_file.h), and are verified as such before RocksDB
 // sees them, as are the checksums of all others.
 //
+// While the disk is full, log writes go to the reserve (reserve_log.h), and a start opens RocksDB
+// for reading only. LeaveReserve moves them into RocksDB when there is room again.
+//
 // Threads: as Storage.
 #pragma once
 
@@ -28,6 +31,7 @@
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
 #include "raft/log_floor.h"
+#include "raft/reserve_log.h"
 #include "raft/storage.h"
 #include "rocksdb/db.h"
 #include "rocksdb/write_batch.h"
@@ -77,6 +81,15 @@ class RocksdbStorage final : public Storage {
   // for that only if no write has failed before.
   absl::Status Flush();
 
+  // Creates the reserve unless it exists. Without it, every write to a full disk fails. Call it as
+  // the writer.
+  absl::Status AllocateReserve() { return reserve_.Allocate(); }
+  // Returns the used share of the reserve, from 0 to 1, while writes go there. Any thread.
+  std::optional<double> ReserveUse() const;
+  // Returns to writing to RocksDB. kResourceExhausted: the disk is still full. Call it as the
+  // writer; it is cheap while the free space does not grow.
+  absl::Status LeaveReserve();
+
  private:
   struct Family {
     std::string name;
@@ -85,7 +98,11 @@ class RocksdbStorage final : public Storage {
 
   RocksdbStorage() = default;
 
-  absl::Status OpenDatabase();
+  absl::Status OpenDatabase(bool read_only);
+  void CloseDatabase();
+  absl::Status WriteToDatabase(const DiskWrite& write);
+  absl::Status MoveReserveToDatabase();
+  absl::Status AddToLog(const Entry& entry, Persistent* out);
   absl::Status FindFormat(const Format1& format1);
   absl::Status Migrate(const Format1& format1);
   absl::Status MigrateCheckpoint();
@@ -109,6 +126,14 @@ class RocksdbStorage final : public Storage {
   absl::Status Error(const rocksdb::Status& status) const;
 
   std::string dir_;
+  bool verified_ = false;  // CheckDataDir has checked the records of the logs and the MANIFEST.
+  ReserveLog reserve_;
+  std::atomic<bool> on_reserve_ = false;
+  bool read_only_ = false;
+  uint64_t free_at_failure_ = 0;  // Free bytes when LeaveReserve last tried and failed.
+  int skipped_attempts_ = 0;      // Calls of it since then.
+  // Keeps Read from seeing the database replaced, or entries move out of the reserve.
+  mutable Mutex read_mutex_;
   std::atomic<bool> failed_ = false;  // The last write.
   // RocksDB 7.8 stays stopped, in part, when it has resumed after an error: it aborts when it is to
   // take in a file, and its Flush waits for nothing. Writes to its log do what they say.
@@ -119,6 +144,7 @@ class RocksdbStorage final : public Storage {
   std::string rows_;               // The families' names.
   std::string staged_;             // Empty: nothing is staged.
   std::unique_ptr<OwnedEnv> env_;  // Outlives the database.
+  std::unique_ptr<rocksdb::Env> read_only_env_;
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<Family> families_;
   // Two of them; for who works beside the writer.

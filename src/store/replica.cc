@@ -146,8 +146,16 @@ absl::Status Replica::Recover() {
     raft::RocksdbStorage::Format1 format1;
     format1.member = options_.membership->id;
     format1.convert = [](std::string data) { return EncodeOrigin({}, 1, 0) + data; };
-    SKIFF_ASSIGN_OR_RETURN(storage_,
+    SKIFF_ASSIGN_OR_RETURN(auto database,
                            OpenEncryptedStorage(options_.data_dir, format1, options_.keys));
+    database_ = database.get();
+    storage_ = std::move(database);
+    const absl::Status reserved = database_->AllocateReserve();
+    has_reserve_ = reserved.ok();
+    if (!has_reserve_) {
+      logger_.Warning("%s; until there is room for it, a full disk also refuses deletions",
+                      reserved.message());
+    }
   }
   if (storage_ != nullptr) {
     SKIFF_ASSIGN_OR_RETURN(persistent, LoadCheckpoint(storage_.get(), &machine_, options_.keys));
@@ -340,6 +348,7 @@ void Replica::Pump() {
     StepAsks();
     TakeReady();
     StartWrite();
+    TendReserve();
     StartCheckpoint();
     InstallWhenQuiet();
   }
@@ -384,6 +393,7 @@ void Replica::Give() {
   std::erase_if(proposals, [&](const Proposal* proposal) {
     return proposal->term != 0 && proposal->term != core_->term();
   });
+  if (leader) HoldBackForSpace(&proposals);
   if (proposals.empty()) return;
   if (leader) {
     Propose(proposals);
@@ -586,6 +596,7 @@ void Replica::CloseOnLoop() {
                                            "is confirmed; it may yet be done"));
   history_.Close(Closing());
   options_.membership->transport.reset();
+  database_ = nullptr;
   storage_.reset();
 }
 

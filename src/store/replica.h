@@ -17,6 +17,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,10 @@
 #include "store/snapshot_stream.h"
 #include "store/state_machine.h"
 #include "store/store.h"
+
+namespace skiff::raft {
+class RocksdbStorage;
+}
 
 namespace skiff::store {
 
@@ -111,6 +116,12 @@ class Replica final : public Store {
   void DropWindowFrom(raft::Index first);
   void TrimWindow();
 
+  // A full disk (replica_reserve.cc).
+  bool OnReserve() const;
+  void HoldBackForSpace(std::vector<Proposal*>* proposals) const;
+  void TendReserve();
+  void OnDiskStillFull(const absl::Status& why);
+
   // The state.
   absl::Status ApplyCommitted();
   absl::Status ApplyUpTo(raft::Index last);
@@ -181,7 +192,8 @@ class Replica final : public Store {
   prometheus::Gauge& storage_size_gauge_;  // The same under the name that Kubernetes uses.
   prometheus::Histogram& commit_durations_;
 
-  std::unique_ptr<raft::Storage> storage_;  // Null: in memory.
+  std::unique_ptr<raft::Storage> storage_;    // Null: in memory.
+  raft::RocksdbStorage* database_ = nullptr;  // The same, if it is a data directory.
   std::unique_ptr<raft::Core> core_;
   raft::Transport* transport_ = nullptr;
   DiskWriter writer_;        // Of the log, and of what other members send.
@@ -210,6 +222,13 @@ class Replica final : public Store {
   int64_t rows_bytes_ = 0;
   uint64_t history_floor_ = 0;                          // The revision of those rows.
   std::deque<std::pair<uint64_t, raft::Index>> marks_;  // Of entries in history: revision, index.
+
+  bool has_reserve_ = false;
+  absl::Duration reserve_tried_;  // When its allocation was last tried.
+  bool tending_reserve_ = false;  // An attempt to leave it is under way, or the pause after one.
+  bool told_full_ = false;
+  std::set<raft::MemberId> offered_leadership_;  // Since the disk became full.
+  absl::Duration offered_at_ = -absl::InfiniteDuration();
 
   const uint64_t life_;
   // Bytes that wait. With so many of either writes are refused; below it one goes, however large.

@@ -47,6 +47,7 @@ void Replica::RunWrite(const std::shared_ptr<Batch>& batch) {
 // The entries of the log that history has forgotten become rows.
 void Replica::StartCheckpoint() {
   if (storage_ == nullptr || later_ || installing_ || !checkpointer_.idle()) return;
+  if (OnReserve()) return;
   const raft::Index index = marks_.empty() ? applied_ : marks_.front().second - 1;
   const raft::Index entries = index + 1 - core_->first_index();
   const auto enough = std::min(
