@@ -62,7 +62,9 @@ class Round {
     Sort();
     Decide();
     if (ending_.has_value()) {
-      StopActive();
+      // In steps, the reason is stored before the pods that it may rest on are deleted.
+      const char* const decision = ending_->success ? "SuccessCriteriaMet" : "FailureTarget";
+      if (!observed_.room.in_steps || Find(job_, decision) != nullptr) StopActive();
     } else if (!job_.metadata().has_deletion_timestamp()) {
       Adjust();
       if (IsComplete()) {
@@ -92,19 +94,26 @@ class Round {
   // Pods of an Indexed job that work on no index of it do not count for anything.
   bool Counts(const api::ObjectPtr& pod) const { return !indexed_ || IndexOf(pod) != kNoIndex; }
 
+  bool IsUncounted(const api::ObjectPtr& pod) const {
+    return uncounted_.contains(pod->meta().uid());
+  }
+
   // Who is active, who has ended and was not counted yet; which indexes are done or have failed.
   void Sort() {
     if (indexed_) {
       done_ = IndexSet::Parse(job_.status().completed_indexes(), job_.spec().completions());
       failed_indexes_ = IndexSet::Parse(job_.status().failed_indexes(), job_.spec().completions());
     }
-    failures_ = job_.status().failed();
-    successes_ = job_.status().succeeded();
+    const batchv1::UncountedTerminatedPods& uncounted = job_.status().uncounted_terminated_pods();
+    uncounted_.insert(uncounted.failed().begin(), uncounted.failed().end());
+    uncounted_.insert(uncounted.succeeded().begin(), uncounted.succeeded().end());
+    failures_ = job_.status().failed() + uncounted.failed_size();
+    successes_ = job_.status().succeeded() + uncounted.succeeded_size();
     for (const api::ObjectPtr& object : pods_) {
       const corev1::Pod& pod = Typed(object);
       terminating_ += IsPodTerminating(pod) ? 1 : 0;
       if (IsPodActive(pod)) active_.push_back(object);
-      if (!IsTracked(object) || !Counts(object)) continue;
+      if (!IsTracked(object) || !Counts(object) || IsUncounted(object)) continue;
       if (HasSucceeded(pod)) {
         ++successes_;
         if (indexed_) done_.Add(IndexOf(object));
@@ -389,28 +398,52 @@ class Round {
     const bool failing = ending_.has_value() && !ending_->success;
     const bool last = ending_.has_value() || job_.metadata().has_deletion_timestamp();
     const std::set<std::string> held = Held();
-    int failed = job_.status().failed();
-    int succeeded = job_.status().succeeded();
+    batchv1::UncountedTerminatedPods* uncounted = status_->mutable_uncounted_terminated_pods();
+    int failed = job_.status().failed() + TakeReleased(uncounted->mutable_failed());
+    int succeeded = job_.status().succeeded() + TakeReleased(uncounted->mutable_succeeded());
     for (const api::ObjectPtr& object : pods_) {
       const std::string& name = object->meta().name();
+      if (IsUncounted(object)) Release(object);
       if (!IsTracked(object) || released_.contains(name) || held.contains(name)) continue;
       if (expiring_.contains(name)) continue;
       const corev1::Pod& pod = Typed(object);
       const bool failed_itself = HasFailed(pod, job_);
       if (!HasSucceeded(pod) && !failed_itself && !last) continue;
-      Release(object);
-      if (!Counts(object)) continue;
       // What a failing job has not seen end by then counts as failed.
-      if (HasSucceeded(pod)) {
-        ++succeeded;
-      } else if ((failed_itself || failing) && JudgeFailure(pod, job_).counts) {
-        ++failed;
+      const bool success = HasSucceeded(pod);
+      const bool counts =
+          Counts(object) &&
+          (success || ((failed_itself || failing) && JudgeFailure(pod, job_).counts));
+      if (!counts || !observed_.room.in_steps) {
+        Release(object);
+        if (counts) ++(success ? succeeded : failed);
+      } else if (CountUncounted() < kBurst) {
+        *(success ? uncounted->add_succeeded() : uncounted->add_failed()) = object->meta().uid();
       }
     }
     status_->set_failed(failed);
     status_->set_succeeded(indexed_ ? done_.size() : succeeded);
     if (indexed_) status_->set_completed_indexes(done_.ToString());
     if (per_index_) status_->set_failed_indexes(failed_indexes_.ToString());
+  }
+
+  // Removes the pods that have lost their finalizer from `uids`, and returns their number.
+  int TakeReleased(google::protobuf::RepeatedPtrField<std::string>* uids) const {
+    if (uids->empty()) return 0;
+    std::set<std::string> tracked;
+    for (const api::ObjectPtr& pod : pods_) {
+      if (IsTracked(pod)) tracked.insert(pod->meta().uid());
+    }
+    const int before = uids->size();
+    uids->erase(std::remove_if(uids->begin(), uids->end(),
+                               [&](const std::string& uid) { return !tracked.contains(uid); }),
+                uids->end());
+    return before - uids->size();
+  }
+
+  int CountUncounted() const {
+    const batchv1::UncountedTerminatedPods& uncounted = status_->uncounted_terminated_pods();
+    return uncounted.failed_size() + uncounted.succeeded_size();
   }
 
   // How often an index has failed stands on its last failed pod alone: that one is let go of, and
@@ -438,7 +471,7 @@ class Round {
   void Close() {
     if (!ending_.has_value()) return;
     AddCondition(ending_->success ? "SuccessCriteriaMet" : "FailureTarget");
-    if (!active_.empty() || terminating_ > 0) return;
+    if (!active_.empty() || terminating_ > 0 || CountUncounted() > 0) return;
     AddCondition(ending_->success ? "Complete" : "Failed");
     if (ending_->success) {
       // Whoever led before may have had a later clock.
@@ -517,7 +550,6 @@ class Round {
     status_->set_active(static_cast<int>(active_.size()) + created_);
     status_->set_ready(ready);
     status_->set_terminating(terminating_);
-    status_->mutable_uncounted_terminated_pods();
     // After their finalizer is off: in one transaction the order is the writes'.
     for (const api::ObjectPtr& pod : to_delete_) {
       plan_.writes.push_back(client::Write::Delete(*pod));
@@ -558,6 +590,7 @@ class Round {
   std::vector<api::ObjectPtr> to_delete_;
   std::set<std::string> released_;
   std::set<std::string> expiring_;
+  std::set<std::string> uncounted_;  // The uids that the stored status names.
   IndexSet done_;
   IndexSet failed_indexes_;
   IndexSet created_indexes_;

@@ -5,6 +5,10 @@
 // finalizer off: both happen or neither does. So the status never needs to name pods that are
 // between the two (uncountedTerminatedPods stays empty), and nobody can delete a pod for good
 // before it is counted.
+//
+// A plan that is committed in steps (plan.h) has no such transaction. It counts as Kubernetes does:
+// one plan names the pod in uncountedTerminatedPods, the next removes the finalizer, and the third
+// moves it to the counter.
 #pragma once
 
 #include <map>

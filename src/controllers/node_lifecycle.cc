@@ -160,6 +160,7 @@ class NodeRound {
     auto changed = observed_.node->CopyAs<corev1::Node>();
     MarkUnknown(observed_.now, changed.get());
     plan_.writes.push_back(client::Write::Update(std::move(changed), "status"));
+    plan_.last_write = 0;
     plan_.events.push_back(
         {observed_.node, "Normal", "NodeNotReady",
          absl::StrCat("Node ", node_.metadata().name(), " status is now: NodeNotReady")});

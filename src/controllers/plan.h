@@ -31,13 +31,18 @@ inline constexpr int kBurst = 500;
 struct Room {
   int creates = kBurst;
   std::string refusal;
+  bool in_steps = false;  // The plan may be committed as several transactions; see Plan.
 };
 
+// The writes are one transaction, unless the store refuses that as too large. They are then
+// committed in steps, in order, and a failure can leave any prefix done. So a write that records
+// that others were done comes after them.
 struct Plan {
-  std::vector<client::Write> writes;  // Committed as one transaction: all or none.
-  std::vector<EventNote> events;      // Told once the writes are done.
+  std::vector<client::Write> writes;
+  std::vector<EventNote> events;  // Told once the writes are done.
   absl::Time wake_at = absl::InfiniteFuture();
-  bool apart = false;  // If one deletion is refused, the others are to happen all the same.
+  bool apart = false;   // If one deletion is refused, the others are to happen all the same.
+  int last_write = -1;  // In steps, this write goes last, wherever it stands.
 
   void WakeAt(absl::Time when) { wake_at = std::min(wake_at, when); }
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "client/commit_in_steps.h"
 
 namespace skiff::controllers {
 namespace {
@@ -120,7 +121,9 @@ Plan Runner::TimedReconcile(const std::string& key) {
 Room Runner::RoomFor(const std::string& key) {
   heeds_room_ = true;
   const auto room = rooms_.find(key);
-  return room == rooms_.end() ? Room() : room->second;
+  Room out = room == rooms_.end() ? Room() : room->second;
+  out.in_steps = in_steps_.contains(key);
+  return out;
 }
 
 std::string Runner::RefusalOf(const std::string& key) const {
@@ -236,6 +239,7 @@ void Runner::Process() {
     WakeLater(key, plan.wake_at - executor_->clock().Now());
     if (plan.writes.empty()) {
       refusals_.erase(key);
+      in_steps_.erase(key);
       for (const EventNote& note : plan.events) {
         events_.Record(*note.about, note.type, note.reason, note.message);
       }
@@ -299,37 +303,58 @@ void Runner::Skipped(const std::string& key, absl::Duration time) {
   if (it != wakes_.end() && !failures_.contains(key)) it->second.at += time;
 }
 
+void Runner::Send(const std::string& key, Plan* plan, client::Callback<client::WriteResult> done) {
+  std::vector<client::Write> writes = client::By(kManager, std::move(plan->writes));
+  if (!in_steps_.contains(key)) {
+    return client_->Commit(std::move(writes), executor_, std::move(done));
+  }
+  client::CommitInSteps(client_, executor_, std::move(writes),
+                        {plan->last_write, [this, alive = alive_] { return *alive && !stopped_; }},
+                        [this, key, done = std::move(done)](absl::Status status,
+                                                            client::WriteResult written) mutable {
+                          if (status.ok()) return std::move(done)(std::move(written));
+                          std::erase(written.objects, nullptr);
+                          // The next plan must see the steps that were done.
+                          OnWritten(key, {}, written, /*seen=*/0);
+                          std::move(done)(std::move(status));
+                        });
+}
+
+bool Runner::BeginsSteps(const std::string& key, const absl::Status& status) {
+  return client::IsTooLarge(status) && in_steps_.insert(key).second;
+}
+
 void Runner::CommitWhole(const std::string& key, Plan plan) {
   const auto creates = static_cast<int>(std::count_if(
       plan.writes.begin(), plan.writes.end(),
       [](const client::Write& write) { return write.verb == client::Write::Verb::kCreate; }));
-  client_->Commit(
-      client::By(kManager, std::move(plan.writes)), executor_,
-      [this, alive = alive_, key, creates, apart = plan.apart, seen = informers_->revision(),
-       events = std::move(plan.events)](const absl::StatusOr<client::WriteResult>& result) {
-        if (!*alive) return;
-        in_flight_.erase(key);
-        if (stopped_) return;
-        if (result.ok()) {
-          Succeeded(key, creates);
-          // A plan that changed nothing would be planned again for ever.
-          if (OnWritten(key, events, *result, seen) || queue_.contains(key)) Enqueue(key);
-          return;
-        }
-        OnRefused(key, result.status());
-        const bool raced = IsRace(key, result.status());
-        if (!raced && apart) {
-          refusals_[key] = std::string(result.status().message());
-          return Enqueue(key);
-        }
-        if (!raced) TellFailed(events, result.status());
-        if (!raced && creates > 0 && heeds_room_) {
-          rooms_[key] = {0, std::string(result.status().message())};
-          return Enqueue(key);
-        }
-        BackOff(key);
-        if (queue_.contains(key)) Schedule();
-      });
+  Send(key, &plan,
+       [this, alive = alive_, key, creates, apart = plan.apart, seen = informers_->revision(),
+        events = std::move(plan.events)](const absl::StatusOr<client::WriteResult>& result) {
+         if (!*alive) return;
+         in_flight_.erase(key);
+         if (stopped_) return;
+         if (result.ok()) {
+           Succeeded(key, creates);
+           // A plan that changed nothing would be planned again for ever.
+           if (OnWritten(key, events, *result, seen) || queue_.contains(key)) Enqueue(key);
+           return;
+         }
+         if (BeginsSteps(key, result.status())) return Enqueue(key);
+         OnRefused(key, result.status());
+         const bool raced = IsRace(key, result.status());
+         if (!raced && apart) {
+           refusals_[key] = std::string(result.status().message());
+           return Enqueue(key);
+         }
+         if (!raced) TellFailed(events, result.status());
+         if (!raced && creates > 0 && heeds_room_) {
+           rooms_[key] = {0, std::string(result.status().message())};
+           return Enqueue(key);
+         }
+         BackOff(key);
+         if (queue_.contains(key)) Schedule();
+       });
 }
 
 void Runner::CommitApart(const std::string& key, Plan plan) {
@@ -362,32 +387,34 @@ void Runner::CommitApart(const std::string& key, Plan plan) {
   auto tally = std::make_shared<Tally>(Tally{parts.size()});
   const uint64_t seen = informers_->revision();
   for (Plan& part : parts) {
-    client_->Commit(client::By(kManager, std::move(part.writes)), executor_,
-                    [this, alive = alive_, key, tally, seen, events = std::move(part.events)](
-                        const absl::StatusOr<client::WriteResult>& result) {
-                      if (!*alive) return;
-                      if (result.ok()) {
-                        tally->changed |= OnWritten(key, events, *result, seen);
-                      } else {
-                        tally->failed = true;
-                        OnRefused(key, result.status());
-                        if (!IsRace(key, result.status())) {
-                          TellFailed(events, result.status());
-                          tally->refusal = std::string(result.status().message());
-                        }
-                      }
-                      if (--tally->left > 0) return;
-                      in_flight_.erase(key);
-                      if (stopped_) return;
-                      refusals_.erase(key);
-                      if (!tally->refusal.empty()) refusals_[key] = tally->refusal;
-                      if (tally->failed) {
-                        BackOff(key);
-                      } else {
-                        Succeeded(key, 0);
-                      }
-                      if (tally->changed || queue_.contains(key)) Enqueue(key);
-                    });
+    Send(key, &part,
+         [this, alive = alive_, key, tally, seen,
+          events = std::move(part.events)](const absl::StatusOr<client::WriteResult>& result) {
+           if (!*alive) return;
+           if (result.ok()) {
+             tally->changed |= OnWritten(key, events, *result, seen);
+           } else if (BeginsSteps(key, result.status())) {
+             tally->failed = true;
+           } else {
+             tally->failed = true;
+             OnRefused(key, result.status());
+             if (!IsRace(key, result.status())) {
+               TellFailed(events, result.status());
+               tally->refusal = std::string(result.status().message());
+             }
+           }
+           if (--tally->left > 0) return;
+           in_flight_.erase(key);
+           if (stopped_) return;
+           refusals_.erase(key);
+           if (!tally->refusal.empty()) refusals_[key] = tally->refusal;
+           if (tally->failed) {
+             BackOff(key);
+           } else {
+             Succeeded(key, 0);
+           }
+           if (tally->changed || queue_.contains(key)) Enqueue(key);
+         });
   }
 }
 

@@ -119,6 +119,10 @@ class Runner {
   Plan TimedReconcile(const std::string& key);
   void Process();
   bool ViewReached(const std::string& key);
+  // Commits the writes of `plan`: in steps, if an earlier plan of the key was too large.
+  void Send(const std::string& key, Plan* plan, client::Callback<client::WriteResult> done);
+  // Whether `status` makes the key's plans go in steps from now on.
+  bool BeginsSteps(const std::string& key, const absl::Status& status);
   void CommitWhole(const std::string& key, Plan plan);
   // Each deletion by itself, all else together.
   void CommitApart(const std::string& key, Plan plan);
@@ -168,6 +172,7 @@ class Runner {
   std::map<std::string, int> failures_;
   std::map<std::string, Room> rooms_;  // Where something was refused.
   bool heeds_room_ = false;
+  std::set<std::string> in_steps_;               // Keys, until they have nothing to write.
   std::map<std::string, std::string> refusals_;  // See RefusalOf.
   struct Wake {
     Executor::TimerId timer;

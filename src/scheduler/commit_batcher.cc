@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "client/commit_in_steps.h"
 
 namespace skiff::scheduler {
 namespace {
@@ -13,27 +14,6 @@ namespace {
 constexpr size_t kWritesPerTransaction = 256;
 // A rejected transaction is split into this many, so that a write is tried at most three times.
 constexpr size_t kSplitInto = 16;
-
-client::Write CopyOfWrite(const client::Write& write) {
-  api::MessagePtr object;
-  if (write.object != nullptr) {
-    object.reset(write.object->New());
-    object->CopyFrom(*write.object);
-  }
-  return {write.verb,
-          write.resource,
-          write.name_space,
-          write.name,
-          write.subresource,
-          std::move(object),
-          write.uid,
-          write.if_revision,
-          write.grace_period_seconds,
-          write.propagation_policy,
-          write.admitted,
-          write.manager,
-          write.user};
-}
 
 }  // namespace
 
@@ -63,12 +43,13 @@ void CommitBatcher::Cancel() {
 
 void CommitBatcher::Send(std::vector<Request> requests) {
   std::vector<client::Write> writes;
-  if (requests.size() == 1) {
+  if (requests.size() == 1 && requests[0].writes.size() == 1) {
     writes = std::move(requests[0].writes);
   } else {
     writes.reserve(requests.size());
     for (Request& request : requests) {
-      for (const client::Write& write : request.writes) writes.push_back(CopyOfWrite(write));
+      for (const client::Write& write : request.writes)
+        writes.push_back(client::CopyOfWrite(write));
     }
   }
   client_->Commit(std::move(writes), loop_,
@@ -80,7 +61,18 @@ void CommitBatcher::Send(std::vector<Request> requests) {
 
 void CommitBatcher::OnCommitted(std::vector<Request> requests,
                                 absl::StatusOr<client::WriteResult> result) {
-  if (requests.size() == 1) return std::move(requests[0].done)(std::move(result));
+  if (requests.size() == 1) {
+    Request& request = requests[0];
+    if (request.writes.empty() || !client::IsTooLarge(result.status())) {
+      return std::move(request.done)(std::move(result));
+    }
+    return client::CommitInSteps(
+        client_, loop_, std::move(request.writes), {.wanted = [alive = alive_] { return *alive; }},
+        [done = std::move(request.done)](absl::Status status, client::WriteResult written) mutable {
+          if (!status.ok()) return std::move(done)(std::move(status));
+          std::move(done)(std::move(written));
+        });
+  }
   if (result.ok()) {
     auto objects = std::make_move_iterator(result->objects.begin());
     for (Request& request : requests) {

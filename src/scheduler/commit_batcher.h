@@ -1,6 +1,7 @@
 // A Client that merges the commits of one turn of the loop into few transactions. A merged
 // transaction that is rejected is split and retried, so each commit gets its own result and stays
-// atomic. Commits may complete in any order. Reads and watches pass through.
+// atomic, unless it alone is too large for the store. Commits may complete in any order. Reads and
+// watches pass through.
 //
 // Threads: Commit, Flush and Cancel on the loop, which must also be each commit's `reply_on`.
 #pragma once

@@ -15,6 +15,7 @@
 #include "apiserver/rest/apply.h"
 #include "apiserver/rest/component_status.h"
 #include "base/status.h"
+#include "client/commit_in_steps.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -723,6 +724,10 @@ void Server::SweepOn(std::shared_ptr<Sweep> sweep) {
               absl::IsNotFound(written.status()) || (absl::IsAborted(written.status()) && !asked);
           if (gone && count > 1) {
             sweep->batch = 1;  // One of them is in the way: from here each goes for itself.
+            return SweepOn(std::move(sweep));
+          }
+          if (count > 1 && client::IsTooLarge(written.status())) {
+            sweep->batch = count / 2;
             return SweepOn(std::move(sweep));
           }
           if (!written.ok() && !gone) return std::move(sweep->done)(written.status());
