@@ -103,7 +103,8 @@ class OfflineClient::MirroredWatch : public std::enable_shared_from_this<Mirrore
       const bool bookmark = event.type == EventType::kBookmark;
       if (listed_) {
         if (!bookmark) Track(event, &objects_);
-        Report(cache_.Apply(event));
+        // After a full disk, the next event makes the cache complete again.
+        Report(cache_.needs_replace() ? cache_.Replace(objects_) : cache_.Apply(event));
         changes.push_back(std::move(event));
       } else if (bookmark) {
         listed_ = true;
@@ -186,8 +187,9 @@ absl::StatusOr<api::ObjectPtr> OfflineClient::RememberOrRecall(
       result.ok() && entry.result.ok() && (*result)->revision() == (*entry.result)->revision();
   entry = {result, ++uses_};
   // The node's Lease changes with every heartbeat, and is of no use without a server.
-  if (!unchanged && &resource != &api::ResourceOf<corev1::Secret>() &&
-      &resource != &api::ResourceOf<coordinationv1::Lease>()) {
+  if (&resource != &api::ResourceOf<corev1::Secret>() &&
+      &resource != &api::ResourceOf<coordinationv1::Lease>() &&
+      !(unchanged && objects_.Touch(resource, key))) {
     const absl::Status stored = objects_.Store(resource, key, result.value_or(nullptr));
     if (!stored.ok()) logger_.Warning("cannot cache %s: %s", qualified, stored.message());
   }

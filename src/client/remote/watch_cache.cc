@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -74,7 +75,9 @@ absl::Status WatchCache::Store(const api::Object& object) {
 }
 
 absl::Status WatchCache::InvalidateOnError(absl::Status status) {
-  if (!status.ok()) unlink(absl::StrCat(dir_, "/", kCompleteMarker).c_str());
+  if (status.ok()) return status;
+  unlink(absl::StrCat(dir_, "/", kCompleteMarker).c_str());
+  needs_replace_ = true;
   return status;
 }
 
@@ -89,7 +92,8 @@ absl::Status WatchCache::Replace(const Objects& objects) {
   for (const auto& entry : std::filesystem::directory_iterator(dir_, error)) {
     if (!kept.contains(entry.path().filename().string())) unlink(entry.path().c_str());
   }
-  return WriteCacheFile(dir_, kCompleteMarker, "");
+  needs_replace_ = false;
+  return InvalidateOnError(WriteCacheFile(dir_, kCompleteMarker, ""));
 }
 
 absl::Status WatchCache::Apply(const WatchEvent& event) {
@@ -100,13 +104,32 @@ absl::Status WatchCache::Apply(const WatchEvent& event) {
   return InvalidateOnError(ErrnoStatus(errno, path));
 }
 
-ObjectCache::ObjectCache(std::string dir, size_t capacity) : dir_(std::move(dir)) {
+ObjectCache::ObjectCache(std::string dir, size_t capacity)
+    : dir_(std::move(dir)), capacity_(capacity) {
   std::error_code error;
   std::multimap<std::filesystem::file_time_type, std::string> files;
   for (const auto& entry : std::filesystem::directory_iterator(dir_, error)) {
-    files.emplace(entry.last_write_time(error), entry.path());
+    files.emplace(entry.last_write_time(error), entry.path().filename());
   }
-  for (; files.size() > capacity; files.erase(files.begin())) unlink(files.begin()->second.c_str());
+  for (const auto& [time, name] : files) {
+    last_uses_[name] = ++uses_;
+    RemoveLeastUsed();
+  }
+}
+
+void ObjectCache::RemoveLeastUsed() {
+  if (last_uses_.size() <= capacity_) return;
+  const auto oldest =
+      std::min_element(last_uses_.begin(), last_uses_.end(),
+                       [](const auto& a, const auto& b) { return a.second < b.second; });
+  unlink(absl::StrCat(dir_, "/", oldest->first).c_str());
+  last_uses_.erase(oldest);
+}
+
+bool ObjectCache::Touch(const api::ResourceInfo& resource, const std::string& key) {
+  const auto known = last_uses_.find(ObjectFileName(resource, key));
+  if (known != last_uses_.end()) known->second = ++uses_;
+  return known != last_uses_.end();
 }
 
 api::ObjectPtr ObjectCache::Load(const api::ResourceInfo& resource, const std::string& key) const {
@@ -125,7 +148,13 @@ absl::Status ObjectCache::Store(const api::ResourceInfo& resource, const std::st
     status = WriteCacheFile(
         dir_, name, api::EncodeProtobuf(object->message(), resource.api_version(), resource.kind));
   }
-  if (object == nullptr || !status.ok()) unlink(absl::StrCat(dir_, "/", name).c_str());
+  if (object == nullptr || !status.ok()) {
+    unlink(absl::StrCat(dir_, "/", name).c_str());
+    last_uses_.erase(name);
+  } else {
+    last_uses_[name] = ++uses_;
+    RemoveLeastUsed();
+  }
   return status;
 }
 

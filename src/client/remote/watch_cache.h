@@ -29,6 +29,7 @@ class WatchCache {
   // After an error from either, Load returns nothing until Replace has succeeded.
   absl::Status Replace(const Objects& objects);
   absl::Status Apply(const WatchEvent& event);
+  bool needs_replace() const { return needs_replace_; }
 
  private:
   absl::Status Store(const api::Object& object);
@@ -36,12 +37,13 @@ class WatchCache {
 
   const api::ResourceInfo& resource_;
   const std::string dir_;
+  bool needs_replace_ = false;
 };
 
 // Single objects that were read with Get, in a directory with a file for each.
 class ObjectCache {
  public:
-  // Removes all but the `capacity` files that were stored last.
+  // Keeps the `capacity` files that were stored or used last.
   ObjectCache(std::string dir, size_t capacity);
 
   // `key` is "NAMESPACE/NAME". Load returns null if there is no readable file; storing null removes
@@ -49,9 +51,16 @@ class ObjectCache {
   api::ObjectPtr Load(const api::ResourceInfo& resource, const std::string& key) const;
   absl::Status Store(const api::ResourceInfo& resource, const std::string& key,
                      const api::ObjectPtr& object);
+  // Marks the object as used. Returns false if it has no file.
+  bool Touch(const api::ResourceInfo& resource, const std::string& key);
 
  private:
+  void RemoveLeastUsed();
+
   const std::string dir_;
+  const size_t capacity_;
+  std::map<std::string, uint64_t> last_uses_;  // By file name.
+  uint64_t uses_ = 0;
 };
 
 }  // namespace skiff::client
