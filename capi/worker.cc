@@ -3,6 +3,8 @@
 #include <new>
 #include <string>
 
+#include "api/json_value.h"
+#include "api/time.h"
 #include "base/status.h"
 #include "capi/internal.h"
 
@@ -57,6 +59,34 @@ skiff_code skiff_token_create(const char* data_dir, int64_t ttl_ms, char** token
                            skiff::CreateJoinToken(data_dir, absl::Milliseconds(ttl_ms)));
     *token = skiff::capi::CopyOut(made);
     return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_token_list(const char* data_dir, char** tokens, skiff_error** error) {
+  using skiff::api::JsonValue;
+  using skiff::capi::Pointer;
+  return skiff::capi::Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(
+        skiff::capi::Check({Pointer("data_dir", data_dir), Pointer("tokens", tokens)}));
+    SKIFF_ASSIGN_OR_RETURN(const auto known, skiff::ListJoinTokens(data_dir));
+    JsonValue list = JsonValue::Array();
+    for (const skiff::JoinTokenInfo& token : known) {
+      JsonValue& row = list.items().emplace_back(JsonValue::Object());
+      row.Member("id") = JsonValue::String(token.id);
+      row.Member("expires") = JsonValue::String(skiff::api::FormatTime(token.expires));
+      row.Member("revoked") = JsonValue::Bool(token.revoked);
+    }
+    *tokens = skiff::capi::CopyOut(list.ToString());
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_token_revoke(const char* data_dir, const char* token_or_id, skiff_error** error) {
+  using skiff::capi::Pointer;
+  return skiff::capi::Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(
+        skiff::capi::Check({Pointer("data_dir", data_dir), Pointer("token_or_id", token_or_id)}));
+    return skiff::RevokeJoinToken(data_dir, token_or_id);
   });
 }
 

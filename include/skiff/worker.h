@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,6 +27,21 @@ namespace skiff {
 // not positive.
 SKIFF_EXPORT absl::StatusOr<std::string> CreateJoinToken(const std::string& data_dir,
                                                          absl::Duration ttl);
+
+struct JoinTokenInfo {
+  std::string id;  // Identifies the token without revealing it.
+  absl::Time expires;
+  bool revoked = false;
+};
+
+// Returns the cluster's unexpired tokens, in the order of their expiry. kUnavailable: the server of
+// `data_dir` is not running. kNotFound: as CreateJoinToken.
+SKIFF_EXPORT absl::StatusOr<std::vector<JoinTokenInfo>> ListJoinTokens(const std::string& data_dir);
+
+// Makes every server refuse a token. Workers that have joined with it are not affected. Errors as
+// ListJoinTokens; kNotFound: the cluster has no such token. kInvalidArgument: it is malformed.
+SKIFF_EXPORT absl::Status RevokeJoinToken(const std::string& data_dir,
+                                          const std::string& token_or_id);
 
 struct WorkerOptions {
   // "https://HOST:PORT" of one server; the worker learns the others. Optional after the first join.

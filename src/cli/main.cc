@@ -226,6 +226,15 @@ void AddWorkers(CLI::App& app, Arguments& args) {
   create->add_option("--ttl", args.ttl, "How long workers can join with it");
   create->callback(
       [&args] { args.result = Report(skiff::cli::TokenCreate(args.data_dir, args.ttl)); });
+  CLI::App* list = token->add_subcommand("list", "List the tokens that have not expired");
+  list->add_option("--data-dir", args.data_dir, "Of a server; default: the running one's");
+  list->callback([&args] { args.result = Report(skiff::cli::TokenList(args.data_dir)); });
+  CLI::App* revoke = token->add_subcommand("revoke", "Let no more workers join with a token");
+  revoke->alias("delete");
+  revoke->add_option("--data-dir", args.data_dir, "Of a server; default: the running one's");
+  revoke->add_option("token", args.name, "The token, its ID, or @FILE")->required();
+  revoke->callback(
+      [&args] { args.result = Report(skiff::cli::TokenRevoke(args.data_dir, args.name)); });
 }
 
 using MemberCommand = absl::Status (*)(const std::string& data_dir, const std::string& name);

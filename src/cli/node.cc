@@ -12,6 +12,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "api/time.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "cli/running_cluster.h"
@@ -112,6 +114,26 @@ absl::Status TokenCreate(const std::string& data_dir, const std::string& ttl) {
   SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindDataDir(data_dir));
   SKIFF_ASSIGN_OR_RETURN(const std::string token, CreateJoinToken(dir, lifetime));
   std::cout << token << "\n";
+  return absl::OkStatus();
+}
+
+absl::Status TokenList(const std::string& data_dir) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindDataDir(data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<JoinTokenInfo> tokens, ListJoinTokens(dir));
+  constexpr char kRow[] = "%-15s%-23s%s\n";
+  std::cout << absl::StrFormat(kRow, "ID", "EXPIRES", "STATE");
+  for (const JoinTokenInfo& token : tokens) {
+    std::cout << absl::StrFormat(kRow, token.id, api::FormatTime(token.expires),
+                                 token.revoked ? "revoked" : "valid");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TokenRevoke(const std::string& data_dir, const std::string& token) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindDataDir(data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadToken(token));
+  SKIFF_RETURN_IF_ERROR(RevokeJoinToken(dir, text));
+  std::cout << "join token revoked\n";
   return absl::OkStatus();
 }
 

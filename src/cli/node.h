@@ -1,4 +1,4 @@
-// `skiff node` and `skiff token create`.
+// `skiff node` and `skiff token`.
 #pragma once
 
 #include <string>
@@ -19,7 +19,8 @@ struct NodeCommandOptions {
   std::string registries;
   std::string devices;
   bool direct_routing = false;
-  std::string eviction_hard = "memory.available<100Mi,nodefs.available<100Mi,pid.available<100";
+  std::string eviction_hard =
+      "memory.available<100Mi,nodefs.available<100Mi,nodefs.inodesFree<100,pid.available<100";
   std::string certificate_lifetime = "8760h";
   bool strict = false;
   int64_t pod_max_pids = 0;
@@ -31,5 +32,8 @@ absl::Status RunNode(const NodeCommandOptions& options);
 
 // Prints a join token. `ttl` is a duration such as "24h".
 absl::Status TokenCreate(const std::string& data_dir, const std::string& ttl);
+absl::Status TokenList(const std::string& data_dir);
+// `token` is a token, its ID, or @FILE.
+absl::Status TokenRevoke(const std::string& data_dir, const std::string& token);
 
 }  // namespace skiff::cli

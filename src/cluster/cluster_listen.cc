@@ -3,6 +3,7 @@
 #include "apiserver/rest/server.h"
 #include "base/status.h"
 #include "cluster/local_cluster.h"
+#include "cluster/workers/join_token_records.h"
 #include "cluster/workers/server_leases.h"
 #include "http/bind.h"
 
@@ -24,8 +25,14 @@ void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& 
                           control_plane_.get(),
                           nodes_->images()});
   api_threads_->SetWorkerRoutes(worker_routes_.get());
-  if (!identity_) return;
   const bool everywhere = where.host == "0.0.0.0" || where.host == "::";
+  const absl::Status saved = SaveApiAddress(
+      home_->path(), everywhere ? "localhost" + bound.substr(bound.rfind(':')) : bound);
+  if (!saved.ok()) {
+    Logger(sink_, "workers")
+        .Warning("join tokens cannot be listed or revoked: %s", saved.message());
+  }
+  if (!identity_) return;
   const std::string& host = everywhere ? identity_->address : bound;
   PublishServerAddress(Served(), front_.get(), identity_->name,
                        host.substr(0, host.rfind(':')) + bound.substr(bound.rfind(':')));

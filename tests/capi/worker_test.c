@@ -44,6 +44,13 @@ TEST(a_worker_joins_by_token) {
   OK(skiff_get(cluster, "node", NULL, "edge", &node, &error));
   CHECK(node != NULL && strstr(node, "\"rack\":\"a\"") != NULL);
 
+  char* tokens = NULL;
+  FAILS(SKIFF_INVALID, "its ID", skiff_token_revoke(server_dir, "x", &error));
+  OK(skiff_token_revoke(server_dir, token, &error));
+  OK(skiff_token_list(server_dir, &tokens, &error));
+  CHECK(tokens != NULL && strstr(tokens, "\"revoked\":true") != NULL);
+  skiff_string_free(tokens);
+
   OK(skiff_worker_close(&worker, 1, &error));
   CHECK(worker == NULL);
   OK(skiff_cluster_close(&cluster, 1, &error));

@@ -2,9 +2,11 @@
 from __future__ import annotations
 
 import ctypes
+import json
 import os
 import weakref
 from collections.abc import Mapping
+from dataclasses import dataclass
 
 from . import errors
 from ._arguments import number, text
@@ -20,6 +22,28 @@ def create_join_token(data_dir: str | os.PathLike[str], ttl: float = 24 * 3600) 
     errors.check(lib.skiff_token_create(text(os.fsencode(data_dir)), number(ttl * 1000, 64),
                                         ctypes.byref(out), ctypes.byref(error)), error)
     return take(out).decode()
+
+
+@dataclass(frozen=True)
+class JoinToken:
+    id: str  # Identifies the token without revealing it.
+    expires: str  # RFC 3339.
+    revoked: bool
+
+
+def list_join_tokens(data_dir: str | os.PathLike[str]) -> list[JoinToken]:
+    """Returns the unexpired tokens. UnavailableError: the server of `data_dir` is not running."""
+    out, error = ctypes.c_void_p(), ctypes.c_void_p()
+    errors.check(lib.skiff_token_list(text(os.fsencode(data_dir)), ctypes.byref(out),
+                                      ctypes.byref(error)), error)
+    return [JoinToken(row["id"], row["expires"], row["revoked"]) for row in json.loads(take(out))]
+
+
+def revoke_join_token(data_dir: str | os.PathLike[str], token_or_id: str) -> None:
+    """Makes every server refuse a token. Workers that have joined with it are not affected."""
+    error = ctypes.c_void_p()
+    errors.check(lib.skiff_token_revoke(text(os.fsencode(data_dir)), text(token_or_id),
+                                        ctypes.byref(error)), error)
 
 
 def _close(handle: Handle, stop_pods: bool) -> None:

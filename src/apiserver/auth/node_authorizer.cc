@@ -114,6 +114,15 @@ bool PodUsesAccount(const corev1::Pod& pod, absl::string_view name) {
   return pod.spec().service_account_name() == name;
 }
 
+constexpr char kTlsSecretType[] = "kubernetes.io/tls";
+
+bool IsTlsSecretOrAbsent(const store::Snapshot& state, absl::string_view name_space,
+                         absl::string_view name) {
+  const api::ObjectPtr secret =
+      state.Get(store::Key(api::ResourceOf<corev1::Secret>(), name_space, name));
+  return secret == nullptr || secret->As<corev1::Secret>().type() == kTlsSecretType;
+}
+
 // Every node runs the Ingress proxy. The built-in class is absent if that is disabled.
 bool ServedIngressUsesSecret(const store::Snapshot& state, absl::string_view name_space,
                              absl::string_view name) {
@@ -161,8 +170,10 @@ class NodeRelations {
     if (!IsVerbAmong(asked.verb, "get list watch")) return false;
     if (resource == "pods") return ReadsOwnPods(asked);
     if (resource == "secrets") {
+      // Lists and watches are narrowed by RestrictSecretsOfNode.
       return Uses(PodUsesSecret, asked.name_space, asked.name) ||
-             ServedIngressUsesSecret(state_, asked.name_space, asked.name);
+             (ServedIngressUsesSecret(state_, asked.name_space, asked.name) &&
+              (asked.verb != "get" || IsTlsSecretOrAbsent(state_, asked.name_space, asked.name)));
     }
     if (resource == "configmaps") return Uses(PodUsesConfigMap, asked.name_space, asked.name);
     if (resource == "serviceaccounts") return Uses(PodUsesAccount, asked.name_space, asked.name);
@@ -172,7 +183,6 @@ class NodeRelations {
     return resource == "persistentvolumes" && UsesVolume(asked.name);
   }
 
- private:
   bool Uses(bool (*uses)(const corev1::Pod&, absl::string_view), absl::string_view name_space,
             absl::string_view name) const {
     if (name_space.empty() || name.empty()) return false;
@@ -186,6 +196,7 @@ class NodeRelations {
     return found;
   }
 
+ private:
   bool UsesVolume(absl::string_view name) const {
     const api::ObjectPtr volume =
         state_.Get(store::Key(api::ResourceOf<corev1::PersistentVolume>(), "", name));
@@ -214,7 +225,7 @@ class NodeRelations {
 Decision AuthorizeNode(const store::Snapshot& state, const Attributes& asked) {
   const std::optional<NodeIdentity> node = NodeIdentityOf(*asked.user);
   if (!node) return {};
-  if (IsSuperseded(*node, state.Get(store::Key(api::ResourceOf<corev1::Node>(), "", node->name)))) {
+  if (IsSuperseded(*node, state)) {
     return {Decision::Kind::kDeny,
             absl::StrCat("another machine has joined as node '", node->name, "'")};
   }
@@ -230,6 +241,18 @@ Decision AuthorizeNode(const store::Snapshot& state, const Attributes& asked) {
   }
   return {Decision::Kind::kNoOpinion,
           absl::StrCat("no relationship found between node '", node->name, "' and this object")};
+}
+
+void RestrictSecretsOfNode(const store::Snapshot& state, const User& user,
+                           absl::string_view name_space, std::string* field_selector) {
+  const std::optional<NodeIdentity> node = NodeIdentityOf(user);
+  if (!node) return;
+  const auto selector =
+      api::FieldSelector::Parse(api::ResourceOf<corev1::Secret>(), *field_selector);
+  if (!selector.ok()) return;  // The request fails.
+  const absl::string_view name = selector->Exact("metadata.name").value_or("");
+  if (NodeRelations(state, node->name).Uses(PodUsesSecret, name_space, name)) return;
+  absl::StrAppend(field_selector, field_selector->empty() ? "" : ",", "type=", kTlsSecretType);
 }
 
 api::ObjectPtr PodAddressesOf(const api::Object& pod) {

@@ -17,6 +17,11 @@ inline constexpr char kPodAddressesView[] = "addresses";
 // Has no opinion on users that are not nodes. Denies everything to a superseded node.
 Decision AuthorizeNode(const store::Snapshot& state, const Attributes& asked);
 
+// Narrows the field selector of a node's list or watch of Secrets to TLS Secrets, unless one of its
+// pods uses the Secret. The Secret that an Ingress names can be replaced while a watch is open.
+void RestrictSecretsOfNode(const store::Snapshot& state, const User& user,
+                           absl::string_view name_space, std::string* field_selector);
+
 // Returns what NetworkPolicy and DNS need of a pod: its name, labels, addresses, phase and ports.
 api::ObjectPtr PodAddressesOf(const api::Object& pod);
 

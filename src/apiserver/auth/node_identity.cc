@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "store/store.h"
 
 namespace skiff::apiserver {
 
@@ -25,8 +26,20 @@ std::string KeyIdOf(const api::Object& node) {
   return found == node.meta().annotations().end() ? "" : found->second;
 }
 
-bool IsSuperseded(const NodeIdentity& identity, const api::ObjectPtr& node) {
-  if (node == nullptr || identity.key_id.empty()) return false;
+api::ObjectPtr FindKeyRecord(const store::Snapshot& state, absl::string_view node_name) {
+  return state.Get(store::Key(api::ResourceOf<corev1::ConfigMap>(), "kube-system",
+                              absl::StrCat(kKeyRecordPrefix, node_name)));
+}
+
+bool IsSuperseded(const NodeIdentity& identity, const store::Snapshot& state) {
+  if (identity.key_id.empty()) return false;
+  if (const api::ObjectPtr record = FindKeyRecord(state, identity.name)) {
+    const auto& data = record->As<corev1::ConfigMap>().data();
+    if (!data.contains(kKeyRecordField) || data.at(kKeyRecordField) != identity.key_id) return true;
+  }
+  const api::ObjectPtr node =
+      state.Get(store::Key(api::ResourceOf<corev1::Node>(), "", identity.name));
+  if (node == nullptr) return false;
   const std::string owner = KeyIdOf(*node);
   return !owner.empty() && owner != identity.key_id;
 }

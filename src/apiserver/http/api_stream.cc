@@ -289,6 +289,10 @@ void ApiHandler::Watch(const ExchangePtr& exchange, const Target& target) {
                     query->options.field_selector.empty() ? "" : ",",
                     "metadata.name=", target.name);
   }
+  if (target.resource == &api::ResourceOf<corev1::Secret>()) {
+    RestrictSecretsOfNode(*server_->snapshot(), *target.user, target.name_space,
+                          &query->options.field_selector);
+  }
   const auto form =
       format->encoding == Encoding::kProtobuf ? WebSocket::Form::kBinary : WebSocket::Form::kText;
   auto stream =

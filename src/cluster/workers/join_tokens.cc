@@ -1,4 +1,4 @@
-// CreateJoinToken of include/skiff/worker.h. It needs only the CA in the data directory.
+// The join token calls of include/skiff/worker.h. They act with the CA in the data directory.
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
@@ -7,6 +7,7 @@
 #include "client/remote/join_token.h"
 #include "cluster/membership/member_identity.h"
 #include "cluster/serving/api_certificates.h"
+#include "cluster/workers/join_token_records.h"
 #include "skiff/worker.h"
 
 namespace skiff {
@@ -33,7 +34,41 @@ absl::StatusOr<std::string> CreateJoinToken(const std::string& data_dir, absl::D
   }
   SKIFF_ASSIGN_OR_RETURN(const TlsIdentity authority, StoredApiAuthority(data_dir));
   // The token holds whole seconds; it is never valid for less than `ttl`.
-  return client::MakeJoinToken(authority, SystemClock().Now() + ttl + absl::Seconds(1));
+  absl::Time expires = absl::FromUnixSeconds(absl::ToUnixSeconds(SystemClock().Now() + ttl));
+  cluster::JoinTokenRecords records(data_dir, authority);
+  while (true) {  // Tokens differ only in their expiry, and each must be revocable alone.
+    expires += absl::Seconds(1);
+    SKIFF_ASSIGN_OR_RETURN(std::string token, client::MakeJoinToken(authority, expires));
+    const absl::Status added = records.Add({cluster::JoinTokenId(token), expires});
+    if (added.ok()) return token;
+    if (!absl::IsAlreadyExists(added)) return Annotate(added, "cannot record the join token");
+  }
+}
+
+absl::StatusOr<std::vector<JoinTokenInfo>> ListJoinTokens(const std::string& data_dir) {
+  SKIFF_ASSIGN_OR_RETURN(const TlsIdentity authority, StoredApiAuthority(data_dir));
+  return cluster::JoinTokenRecords(data_dir, authority).List();
+}
+
+absl::Status RevokeJoinToken(const std::string& data_dir, const std::string& token_or_id) {
+  SKIFF_ASSIGN_OR_RETURN(const TlsIdentity authority, StoredApiAuthority(data_dir));
+  cluster::JoinTokenRecords records(data_dir, authority);
+  if (const auto token = client::ParseJoinToken(token_or_id); token.ok()) {
+    if (!client::VerifyJoinToken(authority, token_or_id, absl::InfinitePast()).ok()) {
+      return absl::NotFoundError("cannot revoke the join token: this cluster did not issue it");
+    }
+    return records.Revoke({cluster::JoinTokenId(token_or_id), token->expires});
+  }
+  if (!cluster::IsJoinTokenId(token_or_id)) {
+    return absl::InvalidArgumentError(
+        "cannot revoke the join token: give the whole token, or its ID from `skiff token list`");
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<JoinTokenInfo> known, records.List());
+  for (const JoinTokenInfo& token : known) {
+    if (token.id == token_or_id) return records.Revoke(token);
+  }
+  return absl::NotFoundError(absl::StrCat("there is no join token ", token_or_id,
+                                          ", or it has expired: see `skiff token list`"));
 }
 
 }  // namespace skiff

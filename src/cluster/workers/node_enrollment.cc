@@ -93,6 +93,20 @@ absl::StatusOr<api::MessagePtr> PlanNode(const store::Snapshot& state,
   return api::MessagePtr(std::move(node));
 }
 
+std::optional<client::Write> PlanKeyRecord(const store::Snapshot& state, const std::string& name,
+                                           const std::string& key_id) {
+  const api::ObjectPtr stored = apiserver::FindKeyRecord(state, name);
+  auto record = stored != nullptr ? stored->CopyAs<corev1::ConfigMap>()
+                                  : std::make_unique<corev1::ConfigMap>();
+  if (std::exchange((*record->mutable_data())[apiserver::kKeyRecordField], key_id) == key_id) {
+    return std::nullopt;
+  }
+  if (stored != nullptr) return client::Write::Update(std::move(record));
+  record->mutable_metadata()->set_namespace_("kube-system");
+  record->mutable_metadata()->set_name(apiserver::kKeyRecordPrefix + name);
+  return client::Write::Create(std::move(record));
+}
+
 absl::StatusOr<client::Enrollment> IssueNodeCertificates(const TlsIdentity& api_authority,
                                                          const TlsIdentity& kubelet_authority,
                                                          const client::EnrollRequest& request,

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "api/object.h"
 #include "base/certificate.h"
+#include "client/client.h"
 #include "client/remote/worker_protocol.h"
 #include "store/store.h"
 
@@ -37,5 +39,9 @@ absl::StatusOr<client::Enrollment> IssueNodeCertificates(const TlsIdentity& api_
                                                          const TlsIdentity& kubelet_authority,
                                                          const client::EnrollRequest& request,
                                                          absl::Time now);
+
+// Returns the write that makes `key_id` the only accepted key of a node name, unless it is already.
+std::optional<client::Write> PlanKeyRecord(const store::Snapshot& state, const std::string& name,
+                                           const std::string& key_id);
 
 }  // namespace skiff::cluster

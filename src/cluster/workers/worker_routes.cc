@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "client/remote/join_token.h"
 #include "cluster/workers/cluster_nodes.h"
+#include "cluster/workers/join_token_records.h"
 #include "cluster/workers/node_address.h"
 #include "cluster/workers/node_enrollment.h"
 #include "cluster/workers/server_leases.h"
@@ -67,7 +68,7 @@ absl::StatusOr<apiserver::NodeIdentity> WorkerRoutes::AuthenticateNode(
         "the node's certificate is missing or has expired: start the worker with a new token from "
         "`skiff token create`");
   }
-  if (apiserver::IsSuperseded(*node, FindNode(node->name))) {
+  if (apiserver::IsSuperseded(*node, *options_.plane->server().snapshot())) {
     return absl::PermissionDeniedError(absl::StrCat(
         "another machine has joined as node \"", node->name,
         "\" since this one was deleted: ", "join under another name with an empty data directory"));
@@ -81,6 +82,7 @@ absl::Status WorkerRoutes::AuthorizeEnrollment(const http::Exchange& exchange,
   absl::string_view token = exchange.request().Header("authorization");
   if (absl::ConsumePrefix(&token, "Bearer ")) {
     SKIFF_RETURN_IF_ERROR(client::VerifyJoinToken(options_.api_authority, token, now));
+    SKIFF_RETURN_IF_ERROR(CheckNotRevoked(*options_.plane->server().snapshot(), token));
     return CheckWorkerClock(request, now);
   }
   SKIFF_ASSIGN_OR_RETURN(const apiserver::NodeIdentity node, AuthenticateNode(exchange));
@@ -104,12 +106,16 @@ absl::Status WorkerRoutes::Enroll(const ExchangePtr& exchange, Executor* loop) {
                          IssueNodeCertificates(options_.api_authority, kubelet_ca, request, now));
   enrollment.settings = options_.settings;
   if (!node.ok()) return ResolveAddressConflict(exchange, loop, request, enrollment, node.status());
-  if (*node == nullptr) {
+  std::vector<client::Write> writes;
+  // Of two machines that join under one name at once, the store lets one create the Node.
+  if (*node != nullptr) writes.push_back(client::Write::Create(*std::move(node)));
+  if (auto record = PlanKeyRecord(*options_.plane->server().snapshot(), request.name, key_id)) {
+    writes.push_back(*std::move(record));
+  }
+  if (writes.empty()) {
     apiserver::http::SendJson(*exchange, 200, client::ToJson(enrollment));
   } else {
-    // Of two machines that join under one name at once, the store lets one create the Node.
-    CommitThenSend(client::Write::Create(*std::move(node)), exchange, loop,
-                   client::ToJson(enrollment));
+    CommitThenSend(std::move(writes), exchange, loop, client::ToJson(enrollment));
   }
   return absl::OkStatus();
 }
@@ -164,6 +170,11 @@ void WorkerRoutes::CommitThenSend(client::Write write, const ExchangePtr& exchan
                                   absl::StatusOr<std::string> json) {
   std::vector<client::Write> writes;
   writes.push_back(std::move(write));
+  CommitThenSend(std::move(writes), exchange, loop, std::move(json));
+}
+
+void WorkerRoutes::CommitThenSend(std::vector<client::Write> writes, const ExchangePtr& exchange,
+                                  Executor* loop, absl::StatusOr<std::string> json) {
   options_.plane->server().Commit(
       client::By("kubelet", std::move(writes)), loop,
       [exchange, json = std::move(json)](const absl::StatusOr<client::WriteResult>& result) {

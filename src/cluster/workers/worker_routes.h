@@ -54,6 +54,8 @@ class WorkerRoutes {
   // Answers with `json`, or with its error, once the write is done.
   void CommitThenSend(client::Write write, const ExchangePtr& exchange, Executor* loop,
                       absl::StatusOr<std::string> json);
+  void CommitThenSend(std::vector<client::Write> writes, const ExchangePtr& exchange,
+                      Executor* loop, absl::StatusOr<std::string> json);
 
   const WorkerRoutesOptions options_;
   const std::string instance_;
