@@ -691,7 +691,8 @@ SKIFF_API void skiff_options_set_permute_order(skiff_options* options, int permu
  * customresourcedefinition-controller, daemonset-controller, deployment-controller,
  * disruption-controller, endpoints-controller, endpointslice-controller,
  * endpointslice-mirroring-controller, ephemeral-volume-controller, event-ttl, garbage-collector,
- * horizontal-pod-autoscaler, ingress-status-controller, job-controller, local-path-provisioner,
+ * horizontal-pod-autoscaler, ingress-status-controller, job-controller,
+ * job-queue-controller, local-path-provisioner,
  * local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
  * persistentvolume-binder-controller, persistentvolume-protection-controller,
  * persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,
@@ -1028,6 +1029,26 @@ SKIFF_API skiff_code skiff_dashboard_login_link(skiff_dashboard* dashboard, char
  * ignored. Blocks briefly. No other thread may be using the handle. */
 SKIFF_API void skiff_dashboard_free(skiff_dashboard** dashboard);
 
+/* ---- queues: they admit suspended Jobs up to a limit (docs/queue.md) ---- */
+
+/* Creates a queue or replaces its limits. `max_running` < 0: any number of Jobs. `resources` (may
+ * be NULL) limits what running Jobs request together: "cpu=4,memory=8Gi". INVALID. Blocks. */
+SKIFF_API skiff_code skiff_queue_define(skiff_cluster* cluster, const char* name_space,
+                                        const char* name, int64_t max_running,
+                                        const char* resources, skiff_error** error);
+/* Sets *status to a JSON object with "running", "waiting", "oversized", "used", "maxRunning" and
+ * "resources". Free it with skiff_string_free. NOT_FOUND: the queue is not defined. Blocks. */
+SKIFF_API skiff_code skiff_queue_status(skiff_cluster* cluster, const char* name_space,
+                                        const char* name, char** status, skiff_error** error);
+/* Sets *position to 1 for the Job that is next, and to 0 for one that has been admitted. NOT_FOUND:
+ * the queue is not defined, or has no such Job. Blocks. */
+SKIFF_API skiff_code skiff_queue_position(skiff_cluster* cluster, const char* name_space,
+                                          const char* name, const char* job, int64_t* position,
+                                          skiff_error** error);
+/* Running Jobs continue, and waiting ones stay suspended. OK if there is no such queue. Blocks. */
+SKIFF_API skiff_code skiff_queue_delete(skiff_cluster* cluster, const char* name_space,
+                                        const char* name, skiff_error** error);
+
 /* ---- workers: nodes that join a cluster whose servers are on other machines ---- */
 
 typedef struct skiff_worker skiff_worker;
@@ -1036,6 +1057,14 @@ typedef struct skiff_worker skiff_worker;
  * server may be running. Free it with skiff_string_free. NOT_FOUND: no server has been started
  * there. INVALID: `ttl_ms` is not positive. Blocks on disk. */
 SKIFF_API skiff_code skiff_token_create(const char* data_dir, int64_t ttl_ms, char** token,
+                                        skiff_error** error);
+
+/* Sets *tokens to a JSON array of the unexpired tokens: {"id", "expires" (RFC 3339), "revoked"}.
+ * Free it with skiff_string_free. UNAVAILABLE: the server of `data_dir` is not running. Blocks. */
+SKIFF_API skiff_code skiff_token_list(const char* data_dir, char** tokens, skiff_error** error);
+/* Makes every server refuse a token, given whole or by its ID. NOT_FOUND: the cluster has no such
+ * token. INVALID: it is malformed. UNAVAILABLE: as skiff_token_list. Blocks. */
+SKIFF_API skiff_code skiff_token_revoke(const char* data_dir, const char* token_or_id,
                                         skiff_error** error);
 
 /* For skiff_worker_open. `server` is "https://HOST:PORT". Both may be NULL after the first join. */

@@ -6,6 +6,7 @@
 #include "controllers/controller.h"
 #include "controllers/ingress/ingress_status.h"
 #include "controllers/node/node_ipam.h"
+#include "controllers/queue/queue_controller.h"
 #include "controllers/storage/storage_controllers.h"
 
 namespace skiff::controllers {
@@ -16,6 +17,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"ephemeral-volume-controller", MakeEphemeralVolumeController},
       {"horizontal-pod-autoscaler", MakeHorizontalPodAutoscaler},
       {"ingress-status-controller", MakeIngressStatusController},
+      {"job-queue-controller", MakeJobQueueController},
       {"local-path-provisioner", MakeLocalPathProvisioner},
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
       {"node-ipam-controller", MakeNodeIpamController},

@@ -19,11 +19,12 @@ from .harness import SavedCluster
 from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
+from .queues import Queue, QueueStatus
 from .results import ExecResult, JobOutput, MapResult
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
 from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
-from .worker import Worker, create_join_token
+from .worker import JoinToken, Worker, create_join_token, list_join_tokens, revoke_join_token
 
 __version__ = _lib.skiff_version().decode()
 __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerResult", "Controller",
@@ -32,7 +33,8 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
            "HostLimitation", "HostLimitationWarning",
-           "Worker", "create_join_token",
+           "Worker", "create_join_token", "JoinToken", "list_join_tokens", "revoke_join_token",
+           "Queue", "QueueStatus",
            "Audit", "Dashboard", "Datastore",
            "Client", "ExecResult", "Job", "JobOutput", "connect",
            "MAX_INPUT_BYTES", "MapResult",

@@ -84,6 +84,16 @@ class Embedded(Harness, Client):
     def _scale(self, kind: str, name: str, replicas: int, namespace: str) -> None:
         self._call(lib.skiff_scale, text(kind), text(namespace), text(name), number(replicas, 32))
 
+    def _queue_status(self, name: str, namespace: str) -> Object:
+        report: Object = self._ask(lib.skiff_queue_status, text(namespace), text(name))
+        return report
+
+    def _queue_position(self, name: str, job: str, namespace: str) -> int:
+        out = ctypes.c_int64()
+        self._call(lib.skiff_queue_position, text(namespace), text(name), text(job),
+                   ctypes.byref(out))
+        return out.value
+
     def _open_exec(self, pod: str, container: str, namespace: str,
                    command: builtins.list[str]) -> Stream[bytes]:
         words = (ctypes.c_char_p * (len(command) + 1))(*map(text, command), None)

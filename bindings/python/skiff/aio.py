@@ -25,6 +25,7 @@ from ._manifests import command_words
 from ._operations import Operations
 from ._run import Content
 from .limitations import HostLimitation
+from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult
 from .streams import Event
 
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 
     from ._map import Items, Task
 
-__all__ = ["Client", "Cluster", "Job", "Watch", "connect"]
+__all__ = ["Client", "Cluster", "Job", "Queue", "Watch", "connect"]
 
 
 class _Opened:
@@ -231,6 +232,14 @@ class Client(_Opened):
 
     def job(self, name: str, namespace: str = "") -> Job:
         return Job(self._operations, name, namespace or self.namespace)
+
+    async def queue(self, name: str, max_running: int | None = None, *,
+                    cpu: float | str | None = None, memory: int | str | None = None,
+                    resources: Mapping[str, float | str] | None = None,
+                    namespace: str = "") -> Queue:
+        return Queue(self._io, await self._io.call(functools.partial(
+            self.sync.queue, name, max_running, cpu=cpu, memory=memory, resources=resources,
+            namespace=namespace)))
 
     async def run_job(self, manifest: Manifest, namespace: str = "",
                       timeout: float | None = None) -> JobResult:

@@ -14,6 +14,7 @@ from ._io import IO, complete, iterate
 from ._library import Deadline
 from ._manifests import command_words, files_of, read_file
 from ._operations import Operations
+from .queues import Queue
 from ._run import Content
 from .results import ExecResult, JobOutput, JobResult, MapResult
 
@@ -95,6 +96,15 @@ class Client(Backend):
     @abstractmethod
     def _scale(self, kind: str, name: str, replicas: int, namespace: str) -> None: ...
 
+    @abstractmethod
+    def _queue_status(self, name: str, namespace: str) -> Object: ...
+
+    @abstractmethod
+    def _queue_position(self, name: str, job: str, namespace: str) -> int: ...
+
+    def _require_queues(self, namespace: str) -> None:
+        """Raises UnsupportedError if the cluster has no queue controller."""
+
     def apply(self, manifest: Manifests, namespace: str = "") -> builtins.list[dict[str, str]]:
         """As `kubectl apply`. Takes YAML or JSON text, dicts, model objects of the `kubernetes`
         package, or the paths of files and directories. A str is a path if it is one line that ends
@@ -174,6 +184,18 @@ class Client(Backend):
     def job(self, name: str, namespace: str = "") -> Job:
         """Returns a handle to a Job. The handle's methods raise NotFoundError if there is none."""
         return Job(self._operations, name, namespace or self.namespace)
+
+    def queue(self, name: str, max_running: int | None = None, *, cpu: float | str | None = None,
+              memory: int | str | None = None, resources: Mapping[str, float | str] | None = None,
+              namespace: str = "") -> Queue:
+        """Returns a handle to a queue. With any limit, creates it or replaces all its limits.
+
+        `max_running` limits the number of running Jobs. `cpu`, `memory` and `resources`, such as
+        {"nvidia.com/gpu": 2}, limit what they request together."""
+        queue = Queue(self, name, namespace or self.namespace)
+        if any(limit is not None for limit in (max_running, cpu, memory, resources)):
+            queue._define(max_running, cpu, memory, resources)
+        return queue
 
     def run_job(self, manifest: Manifest, namespace: str = "",
                 timeout: float | None = None) -> JobResult:

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import builtins
+import contextlib
 import json
 import math
 import os
@@ -155,6 +156,21 @@ class Connection(Client):
             raise errors.InvalidError(f"cannot scale {kind}/{name}: it has no scale subresource")
         self._json("PATCH", self._path(kind, name, namespace) + "/scale", _WRITE,
                    {"spec": {"replicas": replicas}}, _MERGE_PATCH)
+
+    def _queue_status(self, name: str, namespace: str, job: str | None = None) -> Object:
+        report = self._json("GET", self._discovery.named("jobs.batch").collection(namespace),
+                            {"skiffQueue": name, "skiffJob": job, "limit": 1})
+        if report.get("kind") != "QueueStatus":  # Other servers ignore the parameters.
+            raise errors.UnsupportedError(f"the cluster at {self.url} has no queues: they need "
+                                          "Skiff's controller, in a version that has it")
+        return report
+
+    def _queue_position(self, name: str, job: str, namespace: str) -> int:
+        return int(self._queue_status(name, namespace, job)["position"])
+
+    def _require_queues(self, namespace: str) -> None:
+        with contextlib.suppress(errors.NotFoundError):
+            self._queue_status("any", namespace)
 
     def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
         wanted, path = Condition(condition), self._path(kind, name, namespace)

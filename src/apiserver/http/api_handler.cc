@@ -17,6 +17,7 @@
 #include "apiserver/http/health.h"
 #include "apiserver/http/member_list.h"
 #include "apiserver/http/options.h"
+#include "apiserver/http/queue_status.h"
 #include "apiserver/http/table.h"
 #include "apiserver/metrics/metrics_api.h"
 #include "apiserver/rest/selection.h"
@@ -543,9 +544,16 @@ std::vector<Piece> JsonList(const api::ResourceInfo& resource, const CustomVersi
 
 void ApiHandler::List(const ExchangePtr& exchange, const Target& target) {
   const Request& request = exchange->request();
+  if (target.resource == &api::ResourceOf<batchv1::Job>() && request.HasQuery(kQueueParameter)) {
+    return SendQueueStatus(*exchange, *server_, target.name_space);
+  }
   auto query = ReadListOptions(request);
   if (!query.ok()) return SendError(*exchange, query.status());
   query->options.name_space = target.name_space;
+  if (target.resource == &api::ResourceOf<corev1::Secret>()) {
+    RestrictSecretsOfNode(*server_->snapshot(), *target.user, target.name_space,
+                          &query->options.field_selector);
+  }
   SendList(exchange, target, query->options, query->exact);
 }
 

@@ -17,6 +17,7 @@
 #include "apiserver/custom/definition_check.h"
 #include "apiserver/custom/value_check.h"
 #include "base/status.h"
+#include "client/job_queue.h"
 #include "k8s.io/api/admissionregistration/v1/generated.pb.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
@@ -250,6 +251,7 @@ std::vector<api::FieldError> CheckNew(const Env& env, const Message& object) {
   AppendErrors(CheckAdmissionPolicy(object), &errors);
   AppendErrors(CheckWebhooks(object), &errors);
   AppendErrors(CheckDeviceSelectors(object), &errors);
+  AppendErrors(client::CheckQueueFields(object), &errors);
   return errors;
 }
 
@@ -272,6 +274,7 @@ std::vector<api::FieldError> CheckChanged(const Env& env, const Message& now, co
   AppendErrors(CheckAdmissionPolicy(now), &errors);
   AppendErrors(CheckWebhooks(now), &errors);
   AppendErrors(CheckDeviceSelectors(now), &errors);
+  AppendErrors(client::CheckQueueFields(now), &errors);
   return errors;
 }
 

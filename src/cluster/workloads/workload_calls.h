@@ -9,6 +9,10 @@
 #include "cluster/objects/open_streams.h"
 #include "skiff/cluster.h"
 
+namespace skiff {
+class Queue;
+}
+
 namespace skiff::cluster {
 
 class WorkloadCalls : public Cluster {
@@ -42,6 +46,8 @@ class WorkloadCalls : public Cluster {
   absl::Status Explained(absl::Status status, const ObjectRef& object, absl::Duration timeout);
 
  private:
+  friend class skiff::Queue;
+
   absl::Status WithCauses(absl::Status status, const ObjectRef& object, bool clock_was_still);
   absl::StatusOr<JobResult> AdvanceUntilJobEnds(const ObjectRef& job, absl::Duration timeout);
   absl::StatusOr<JobResult> ResultOfDeletedJob(const std::string& json);
