@@ -8,6 +8,11 @@ for file in container exec_cgroup lost_record pids pod pod_cache process rights 
 done
 "$test" -# --use-colour no "$filter"
 code=$?
+# This kernel cannot ID-map a tmpfs.
+busybox insmod "/usr/lib/uml/modules/$(uname -r)/kernel/drivers/block/loop.ko"
+mkdir /tmp/ext4
+mke2fs -q -t ext4 /tmp/ext4.img 64M && mount -o loop /tmp/ext4.img /tmp/ext4
+TMPDIR=/tmp/ext4 "$test" -# --use-colour no "[#linux_users_test]" || code=1
 # Once more inside a group that looks like a whole hierarchy, as a container's does: first with
 # programs in its root, then with these moved away.
 mkdir /sys/fs/cgroup/outer
