@@ -106,6 +106,31 @@ TEST_CASE("AliasesOfAliasesAreRefused") {
   CHECK(Json(useful).find("malformed") == std::string::npos);
 }
 
+// Each document is within the limits, and together they would take gigabytes or minutes.
+TEST_CASE("DocumentsDoNotMultiplyTheLimits") {
+  std::string strings = "---\n- &a " + std::string(10'000, 'x') + "\n- &b [*a";
+  for (int i = 1; i < 30; ++i) strings += ", *a";
+  strings += "]\n";
+  for (int i = 1; i < 30; ++i) strings += "- *b\n";
+  std::string merges = "---\n- &a0 {x: 1}\n";
+  for (int i = 0; i < 12; ++i) {
+    const std::string last = "*a" + std::to_string(i);
+    merges += "- &a" + std::to_string(i + 1) + " {<<: [" + last + ", " + last + "]}\n";
+  }
+  for (const std::string& document : {strings, merges}) {
+    CHECK(YamlToJson(document).ok());
+    std::string stream;
+    for (int i = 0; i < 200; ++i) stream += document;
+    CHECK(Json(stream).find("the aliases of the documents up to this one expand too far") !=
+          std::string::npos);
+  }
+}
+
+TEST_CASE("LongTagPrefixesAreRefused") {
+  CHECK(Json("%TAG ! " + std::string(2000, 'x') + "\n---\n[!a 1]").find("a directive has more") !=
+        std::string::npos);
+}
+
 TEST_CASE("EveryDocumentOfAStreamIsRead") {
   CHECK(Json("a: 1\n---\n---\nb: [x, 2]\n") == R"({"a":1} | {"b":["x",2]})");
   CHECK(Json("# nothing\n") == "");
