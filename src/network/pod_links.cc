@@ -1,5 +1,6 @@
 #include "network/pod_links.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
@@ -15,6 +16,7 @@ namespace skiff::network {
 namespace {
 
 constexpr uint32_t kFirstPodNumber = 2;
+constexpr size_t kMaxKeptAddresses = 128;
 constexpr char kPodInterface[] = "eth0";
 
 std::string PodLinkName(uint32_t number) { return absl::StrCat(kPodLinkPrefix, number); }
@@ -48,6 +50,7 @@ absl::StatusOr<uint32_t> PodLinks::Lease(const std::string& pod_uid) {
   if (const auto known = leases_.find(pod_uid); known != leases_.end()) return known->second;
   std::set<uint32_t> taken;
   for (const auto& [uid, number] : leases_) taken.insert(number);
+  for (const auto& kept : kept_) taken.insert(kept.second);
   const Subnet& subnet = node_->layout().pods;
   const uint32_t count = ~subnet.mask() - kFirstPodNumber;
   for (uint32_t i = 0; i < count; ++i) {
@@ -64,9 +67,37 @@ absl::StatusOr<uint32_t> PodLinks::Lease(const std::string& pod_uid) {
     }
     return leases_[pod_uid] = number;
   }
+  if (!kept_.empty()) {
+    kept_.pop_front();
+    return Lease(pod_uid);
+  }
   return absl::ResourceExhaustedError(
       absl::StrCat("every address of the pod subnet ", subnet.ToString(), " is taken: ", count,
                    " pods have one each; delete some, or give the node a larger subnet"));
+}
+
+absl::StatusOr<bool> PodLinks::KeepAddress(const std::string& pod_uid, const std::string& key,
+                                           const std::set<std::string>& leaving) {
+  MutexLock lock(&mutex_);
+  const auto kept = std::find_if(kept_.rbegin(), kept_.rend(),
+                                 [&key](const auto& each) { return each.first == key; });
+  const auto has_key = [&](const std::string& uid) {
+    return ReadFileContents(KeyPath(uid)).value_or("") == key;
+  };
+  if (!leases_.contains(pod_uid) && kept != kept_.rend()) {
+    // The cycle makes a detour to that number.
+    const uint32_t resume = std::exchange(next_, kept->second - kFirstPodNumber);
+    kept_.erase(std::next(kept).base());
+    Lease(pod_uid).IgnoreError();  // It is tried again below.
+    next_ = resume;
+  }
+  if (!leases_.contains(pod_uid) && std::any_of(leaving.begin(), leaving.end(), has_key))
+    return false;
+  SKIFF_RETURN_IF_ERROR(Lease(pod_uid).status());
+  if (!(std::ofstream(KeyPath(pod_uid)) << key << std::flush)) {
+    return ErrnoStatus(errno, absl::StrCat("record the pod's address in ", KeyPath(pod_uid)));
+  }
+  return true;
 }
 
 absl::Status PodLinks::EnsurePair(uint32_t number, const NetworkNamespace& pod,
@@ -123,6 +154,11 @@ absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t 
 }
 
 absl::Status PodLinks::Release(const std::string& pod_uid) {
+  const std::string key = ReadFileContents(KeyPath(pod_uid)).value_or("");
+  if (unlink(KeyPath(pod_uid).c_str()) == 0 && leases_.contains(pod_uid)) {
+    kept_.emplace_back(key, leases_.at(pod_uid));
+    if (kept_.size() > kMaxKeptAddresses) kept_.pop_front();
+  }
   const std::string path = absl::StrCat(lease_dir_, "/", pod_uid);
   if (unlink(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, path);
   leases_.erase(pod_uid);

@@ -5,6 +5,7 @@
 // Threads: any. Calls block on the kernel briefly.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -32,6 +33,8 @@ class PodLinks final : public PodNetwork {
   absl::Status Detach(const std::string& pod_uid) override;
   // Also deletes pod links that have no lease.
   absl::Status Retain(const std::set<std::string>& pod_uids) override;
+  absl::StatusOr<bool> KeepAddress(const std::string& pod_uid, const std::string& key,
+                                   const std::set<std::string>& leaving) override;
 
   // Gives the links of the pods that this process has attached the node's current MTU.
   absl::Status UpdateMtu();
@@ -49,6 +52,10 @@ class PodLinks final : public PodNetwork {
   };
 
   PodLinks(const NodeNamespace* node, Rtnetlink routing);
+  // The file beside a lease that has the key of KeepAddress.
+  std::string KeyPath(const std::string& pod_uid) const {
+    return lease_dir_ + "/" + pod_uid + ".key";
+  }
   absl::Status PassGate(const std::string& pod_uid, Rtnetlink* pod_routing);
   absl::StatusOr<uint32_t> Lease(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Release(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -65,6 +72,9 @@ class PodLinks final : public PodNetwork {
   // Each pod's number in the subnet, by its UID.
   std::map<std::string, uint32_t> leases_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, Attached> attached_ ABSL_GUARDED_BY(mutex_);  // By UID.
+  // The keys and numbers of the latest pods with a key that have ended, the oldest first. Other
+  // pods get these numbers only when there is no other.
+  std::deque<std::pair<std::string, uint32_t>> kept_ ABSL_GUARDED_BY(mutex_);
   uint32_t next_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

@@ -28,6 +28,13 @@ class PodNetwork {
   virtual absl::Status Detach(const std::string& pod_uid) = 0;
   // Takes the addresses of all other pods away: what a manager that was killed could not.
   virtual absl::Status Retain(const std::set<std::string>& pod_uids) = 0;
+  // Before Attach: reserves for the pod the address of an earlier pod with the same `key`, or else
+  // any. Returns false, and reserves none, while one of the pods in `leaving` has such an address.
+  virtual absl::StatusOr<bool> KeepAddress(const std::string& /*pod_uid*/,
+                                           const std::string& /*key*/,
+                                           const std::set<std::string>& /*leaving*/) {
+    return true;
+  }
 };
 
 }  // namespace skiff::network

@@ -7,10 +7,13 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/container_annotations.h"
 #include "api/system_objects.h"
 #include "base/status.h"
+#include "node/address_claim.h"
 #include "node/device_assignment.h"
 #include "node/handlers.h"
+#include "node/image_settings.h"
 #include "node/node.h"
 #include "node/pod_env.h"
 #include "node/pod_token.h"
@@ -26,6 +29,7 @@ namespace {
 constexpr absl::Duration kRetry = absl::Seconds(2);
 constexpr absl::Duration kStopRetry = absl::Seconds(1);
 constexpr absl::Duration kDeviceRetry = absl::Seconds(1);
+constexpr absl::Duration kAddressRetry = absl::Milliseconds(100);
 constexpr absl::Duration kRemoveRetry = absl::Seconds(5);
 // kubelet lets a postStart hook take as long as it likes; here it holds a thread of the pool.
 constexpr absl::Duration kLongestPostStart = absl::Minutes(10);
@@ -128,7 +132,10 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
         retry_on_failure);
   }
   stop.term_sent = loop_->clock().Now();
-  const std::string stop_signal = container == nullptr ? "" : container->lifecycle().stop_signal();
+  std::string stop_signal = container == nullptr ? "" : container->lifecycle().stop_signal();
+  if (stop_signal.empty()) {
+    stop_signal = api::PodAnnotation(pod->object->As<corev1::Pod>(), api::kStopSignalAnnotation);
+  }
   RunAction(
       uid,
       [runtime, uid, stop_signal, name = plan.container] {
@@ -251,7 +258,8 @@ void Node::StartSandbox(const std::string& uid) {
   RunAction(
       uid,
       [this, runtime, spec, network, address, makes_directories, volumes_dir = places.volumes_dir,
-       resize = std::move(resize)]() -> absl::Status {
+       claim = AddressClaim(context_, typed), resize = std::move(resize)]() -> absl::Status {
+        SKIFF_RETURN_IF_ERROR(claim.Submit(network));
         if (makes_directories) {
           runtime::MakeSpreadDirectory(options_.state_dir + "/volumes");
           runtime::MakeSpreadDirectory(options_.state_dir + "/logs");
@@ -273,6 +281,7 @@ void Node::StartSandbox(const std::string& uid) {
         }
         // Tried again after a while: half a sandbox is none.
         started->state.reset();
+        if (AddressClaim::MustWait(status)) return Pause(uid, kAddressRetry);
         Say(*started, "Warning", "FailedCreatePodSandBox",
             absl::StrCat("Failed to create pod sandbox: ", status.message()));
         Pause(uid, kRetry);
@@ -386,7 +395,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   places.service_env = std::move(services);
   RunAction(
       uid,
-      [runtime, object, plan, places, references, uid, devices = &options_.devices,
+      [runtime, object, plan, places, references, uid, options = &options_,
        check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
@@ -401,8 +410,9 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         auto spec = MakeContainerSpec(typed, *container, plan.attempt, places, references);
         if (!spec.ok() && IsMountFailure(spec.status())) return spec.status();
         if (!spec.ok()) return absl::InvalidArgumentError(spec.status().message());
+        SKIFF_RETURN_IF_ERROR(ApplyImageSettings(*options, *runtime, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(
-            AssignDevices(*devices, places.volumes_dir, typed, *container, &*spec));
+            AssignDevices(options->devices, places.volumes_dir, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(StageRunFiles(typed, places, references, &*spec));
         return runtime->StartContainer(uid, *spec).status();
       },

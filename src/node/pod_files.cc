@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "api/container_annotations.h"
 #include "api/pod_isolation.h"
 #include "api/validation/addresses.h"
 #include "base/status.h"
@@ -161,6 +162,11 @@ std::string HostsFile(const corev1::Pod& pod, const PodPlaces& places, const std
     if (!ip.empty()) {
       absl::StrAppend(&out, ip, "\t", full, full.empty() ? "" : "\t", HostnameOf(pod), "\n");
     }
+  }
+  const std::string gateways = api::PodAnnotation(pod, api::kHostGatewayAnnotation);
+  for (const absl::string_view name :
+       absl::StrSplit(gateways, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty())) {
+    absl::StrAppend(&out, places.host_ip, "\t", name, "\n");
   }
   if (pod.spec().host_aliases().empty()) return out;
   absl::StrAppend(&out, "\n# Entries added by HostAliases.\n");

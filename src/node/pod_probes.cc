@@ -61,16 +61,23 @@ void PodProbes::Probe(const std::string& uid, PodRecord& pod, const corev1::Cont
   const auto& typed = pod.object->As<corev1::Pod>();
   const corev1::ContainerStatus* said = api::FindContainerStatus(typed, name);
   const bool known = said != nullptr && said->container_id() == state->id;
-  if (container.has_readiness_probe()) pod.ready.emplace(name, known && said->ready());
+  const corev1::Probe* readiness =
+      container.has_readiness_probe() ? &container.readiness_probe() : nullptr;
+  const auto* image = readiness == nullptr ? image_checks_.Find(uid, pod, *state) : nullptr;
+  if (image != nullptr && image->probe) readiness = &*image->probe;
+  if (readiness != nullptr || (image != nullptr && image->pending)) {
+    pod.ready.emplace(name, known && said->ready());
+  } else {
+    pod.ready.erase(name);
+  }
   if (container.has_startup_probe()) pod.memory.started.emplace(name, known && said->started());
   if (ends || pod.memory.post_start.contains(name)) return;
   if (container.has_startup_probe() && !pod.memory.started[name]) {
     return StartProber(uid, pod, prefix + "startup", ProbeKind::kStartup, container.startup_probe(),
                        container);
   }
-  if (container.has_readiness_probe()) {
-    StartProber(uid, pod, prefix + "readiness", ProbeKind::kReadiness, container.readiness_probe(),
-                container);
+  if (readiness != nullptr) {
+    StartProber(uid, pod, prefix + "readiness", ProbeKind::kReadiness, *readiness, container);
   }
   if (container.has_liveness_probe()) {
     StartProber(uid, pod, prefix + "liveness", ProbeKind::kLiveness, container.liveness_probe(),

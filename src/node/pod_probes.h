@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "node/image_health_checks.h"
 #include "node/node_context.h"
 #include "node/prober.h"
 
@@ -15,11 +16,15 @@ namespace skiff::node {
 
 class PodProbes {
  public:
-  PodProbes(const NodeContext& node, WorkPool* pool) : node_(node), pool_(pool) {}
+  PodProbes(const NodeContext& node, WorkPool* pool)
+      : node_(node), pool_(pool), image_checks_(node, pool) {}
 
   // Starts and stops probers, so that they match the pod's running containers.
   void Update(const std::string& uid, PodRecord& pod);
-  void Forget(const std::string& uid) { probers_.erase(uid); }
+  void Forget(const std::string& uid) {
+    probers_.erase(uid);
+    image_checks_.Forget(uid);
+  }
   void Stop() { probers_.clear(); }
 
  private:
@@ -31,6 +36,7 @@ class PodProbes {
 
   const NodeContext& node_;
   WorkPool* const pool_;
+  ImageHealthChecks image_checks_;
   // By pod uid, and then by "CONTAINER#ATTEMPT#KIND".
   std::map<std::string, std::map<std::string, std::unique_ptr<Prober>>> probers_;
 };

@@ -24,6 +24,25 @@ TEST_CASE("PodsGetAddressesOfTheSubnet") {
   CHECK(ScratchHost::LinkNames() == Names{node.space->name()});
 }
 
+TEST_CASE("APodWithAKeyGetsTheAddressOfItsPredecessor") {
+  if (!IsRoot()) return;
+  const ScratchHost host;
+  const FakePod a, b, c;
+  std::string ip;
+  {
+    const TestNode node = host.Open();
+    CHECK(node.pods->KeepAddress("old", "shop/db", {}).value());
+    ip = node.Attach("old", a).ip;
+  }
+  const TestNode node = host.Open();
+  CHECK_FALSE(node.pods->KeepAddress("new", "shop/db", {"old"}).value());
+  CHECK(node.pods->Detach("old").ok());
+  CHECK(node.pods->KeepAddress("other", "blog/db", {"old"}).value());
+  CHECK(node.Attach("other", b).ip != ip);
+  CHECK(node.pods->KeepAddress("new", "shop/db", {"old"}).value());
+  CHECK(node.Attach("new", c).ip == ip);
+}
+
 TEST_CASE("PodsReachEachOtherAndTheHostReachesThem") {
   if (!IsRoot()) return;
   const ScratchHost host;

@@ -28,13 +28,6 @@ constexpr int kMaxSymlinks = 40;
 // Correcting omitted parents takes time by the cube of their depth, under the store's lock.
 constexpr int kMaxCorrectedDepth = 64;
 
-// One name of the tree, as the paths in the layers that contribute to it, highest first. Only
-// directories have more than one.
-struct StackedEntry {
-  std::vector<std::string> paths;
-  struct stat info {};  // Of the first path.
-};
-
 bool IsOpaqueDirectory(const std::string& path) {
   char value = 0;
   return lgetxattr(path.c_str(), OverlayXattr("opaque").c_str(), &value, 1) == 1 && value == 'y';
@@ -47,23 +40,6 @@ StackedEntry StackedRoot(const std::vector<std::string>& layer_dirs) {
     if (IsOpaqueDirectory(*layer)) break;
   }
   return root;
-}
-
-// Looks a name up as overlayfs does. The result has no paths if the name does not exist.
-StackedEntry StackedChild(const StackedEntry& dir, absl::string_view name,
-                          bool through_opaque = false) {
-  StackedEntry out;
-  for (const std::string& parent : dir.paths) {
-    const std::string path = absl::StrCat(parent, "/", name);
-    struct stat info {};
-    if (lstat(path.c_str(), &info) != 0) continue;
-    const bool whiteout = S_ISCHR(info.st_mode) && info.st_rdev == 0;
-    if (whiteout || (!S_ISDIR(info.st_mode) && !out.paths.empty())) break;
-    if (out.paths.empty()) out.info = info;
-    out.paths.push_back(path);
-    if (!S_ISDIR(info.st_mode) || (!through_opaque && IsOpaqueDirectory(path))) break;
-  }
-  return out;
 }
 
 std::string ReadFilePrefix(const std::string& path, size_t size) {
@@ -112,6 +88,21 @@ std::map<std::string, struct stat> CorrectionsFor(const StackedEntry& root, cons
 
 }  // namespace
 
+StackedEntry StackedChild(const StackedEntry& dir, absl::string_view name, bool through_opaque) {
+  StackedEntry out;
+  for (const std::string& parent : dir.paths) {
+    const std::string path = absl::StrCat(parent, "/", name);
+    struct stat info {};
+    if (lstat(path.c_str(), &info) != 0) continue;
+    const bool whiteout = S_ISCHR(info.st_mode) && info.st_rdev == 0;
+    if (whiteout || (!S_ISDIR(info.st_mode) && !out.paths.empty())) break;
+    if (out.paths.empty()) out.info = info;
+    out.paths.push_back(path);
+    if (!S_ISDIR(info.st_mode) || (!through_opaque && IsOpaqueDirectory(path))) break;
+  }
+  return out;
+}
+
 std::vector<std::string> VisibleLayers(const std::vector<std::string>& layer_dirs) {
   std::vector<std::string> out;
   for (const std::string& layer : StackedRoot(layer_dirs).paths) {
@@ -121,17 +112,16 @@ std::vector<std::string> VisibleLayers(const std::vector<std::string>& layer_dir
   return out;
 }
 
-std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::string_view path,
-                            size_t max_bytes) {
+StackedEntry FindStacked(const std::vector<std::string>& layer_dirs, absl::string_view path) {
   std::vector<StackedEntry> dirs = {StackedRoot(layer_dirs)};
   std::deque<std::string> rest = absl::StrSplit(path, '/');
-  for (int links = 0; !rest.empty() && links <= kMaxSymlinks;) {
+  for (int links = 0; !rest.empty();) {
     const std::string name = std::move(rest.front());
     rest.pop_front();
     if (name == ".." && dirs.size() > 1) dirs.pop_back();
     if (name.empty() || name == "." || name == "..") continue;
     StackedEntry entry = StackedChild(dirs.back(), name);
-    if (entry.paths.empty()) break;
+    if (entry.paths.empty() || links > kMaxSymlinks) return {};
     if (S_ISDIR(entry.info.st_mode)) {
       dirs.push_back(std::move(entry));
     } else if (S_ISLNK(entry.info.st_mode)) {
@@ -142,13 +132,19 @@ std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::st
       rest.insert(rest.begin(), parts.begin(), parts.end());
       ++links;
     } else {
-      // Opening a device node of the image would open the host's device.
-      if (!S_ISREG(entry.info.st_mode) || !rest.empty()) break;
-      return ReadFilePrefix(entry.paths[0],
-                            std::min(max_bytes, static_cast<size_t>(entry.info.st_size)));
+      return rest.empty() ? entry : StackedEntry();
     }
   }
-  return "";
+  return dirs.back();
+}
+
+std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::string_view path,
+                            size_t max_bytes) {
+  const StackedEntry entry = FindStacked(layer_dirs, path);
+  // Opening a device node of the image would open the host's device.
+  if (entry.paths.empty() || !S_ISREG(entry.info.st_mode)) return "";
+  return ReadFilePrefix(entry.paths[0],
+                        std::min(max_bytes, static_cast<size_t>(entry.info.st_size)));
 }
 
 absl::StatusOr<bool> BuildParentsLayer(const std::vector<std::string>& layer_dirs,

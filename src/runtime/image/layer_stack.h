@@ -4,6 +4,8 @@
 // Threads: any; blocks on disk.
 #pragma once
 
+#include <sys/stat.h>
+
 #include <string>
 #include <vector>
 
@@ -16,6 +18,19 @@ namespace skiff::runtime {
 // overlayfs refuses a directory twice. Layers below an opaque root are left out: overlayfs ignores
 // that mark on a root.
 std::vector<std::string> VisibleLayers(const std::vector<std::string>& layer_dirs);
+
+// One name of the tree, as the paths in the layers that contribute to it, highest first. Only
+// directories have more than one.
+struct StackedEntry {
+  std::vector<std::string> paths;
+  struct stat info {};  // Of the first path. It is zero for the root.
+};
+
+// Looks a name up as overlayfs does. The result has no paths if the name does not exist.
+StackedEntry StackedChild(const StackedEntry& dir, absl::string_view name,
+                          bool through_opaque = false);
+// The same for a path. Symbolic links resolve across layers and never leave the image.
+StackedEntry FindStacked(const std::vector<std::string>& layer_dirs, absl::string_view path);
 
 // Returns at most `max_bytes` of the regular file at `path`, or "" if there is none. Symbolic links
 // resolve across layers and never leave the image.
