@@ -414,6 +414,7 @@ void AddCompose(CLI::App& app, Arguments& args) {
   add_list("--env-file", options.project.env_files, "Variables to interpolate; default: .env");
   add_list("--profile", options.project.profiles, "A profile to enable");
   root->add_option("-p,--project-name", options.project.name, "Default: the directory's name");
+  root->add_option("--project-directory", options.project.directory, "Default: the first file's");
   const auto add = [&args, root](const char* name, const char* description, auto* run) {
     CLI::App* command = root->add_subcommand(name, description)->fallthrough();
     command->callback([&args, run] { args.result = Report(run(args.common, args.compose)); });
@@ -428,6 +429,7 @@ void AddCompose(CLI::App& app, Arguments& args) {
   up->add_option("--timeout", options.timeout, "How long to wait for each service");
   CLI::App* down = add("down", "Remove the services", compose::Down);
   down->add_flag("-v,--volumes", options.volumes, "Also delete the named volumes and their data");
+  down->add_flag("--remove-orphans", options.remove_orphans, "Remove services that the file lacks");
   down->add_option("--timeout", options.timeout, "How long to wait for the pods to stop");
   add("ps", "List the pods", compose::Ps);
   CLI::App* logs = add("logs", "Print the output of the services", compose::Logs);

@@ -140,17 +140,58 @@ services:
   my_db:
     image: app
     ulimits: {nofile: 1}
-    user: postgres
+    mac_address: 02:00:00:00:00:01
     deploy: {placement: {constraints: [x]}}
     networks: {net: {ipv4_address: 10.0.0.2}}
     ports: [{target: 1, published: 1, mode: host}]
-networks: {net: {internal: true}, unused: {driver: x}}
+networks: {net: {enable_ipv6: true}, unused: {driver: x}}
 """)
-        keys = "ulimits", "user", "deploy.placement", "networks.net.ipv4_address", "ports[0].mode"
+        keys = ("ulimits", "mac_address", "deploy.placement", "networks.net.ipv4_address",
+                "ports[0].mode")
         self.assertCountEqual(
             [warning.partition(":")[0] for warning in self.warnings],
-            ["models", "networks.net.internal", "services.my_db",
+            ["models", "networks.net.enable_ipv6", "services.my_db",
              *(f"services.my_db.{key}" for key in keys)])
+
+    def test_what_isolates_is_honoured(self):
+        def annotations(name="a"):
+            return self.objects[f"Deployment/{name}"]["spec"]["template"]["metadata"]["annotations"]
+
+        container = self.container(
+            "network_mode: none, user: app, pids_limit: 20, cpu_quota: 50000")
+        self.assertNotIn("Service/a", self.objects)
+        self.assertEqual(container["securityContext"], {"runAsNonRoot": True})
+        self.assertEqual(container["resources"]["limits"], {"cpu": "500m"})
+        self.assertLessEqual({"skiff.dev/network": "none", "skiff.dev/user": "app",
+                              "skiff.dev/pids-limit": "20"}.items(), annotations().items())
+        self.assertEqual(self.warnings, [])
+        container = self.container(
+            "networks: [n], ports: [80:80], annotations: [skiff.dev/strict=no]",
+            top="networks: {n: {internal: true}}")
+        self.assertNotIn("ports", container)
+        self.assertEqual(annotations()["skiff.dev/strict"], "true")
+        self.assertEqual(self.objects["NetworkPolicy/a"]["spec"]["policyTypes"],
+                         ["Ingress", "Egress"])
+        self.container("networks: [n]", top="networks: {n: }")
+        self.assertNotIn("skiff.dev/strict", annotations())
+
+    def test_links_and_shared_volumes(self):
+        objects = self.convert("""
+services:
+  web: {image: app, links: ["db:sql"], volumes_from: ["db:ro"]}
+  db:
+    image: app
+    volumes: [{type: volume, source: data, target: /d, volume: {subpath: part}}, files:/f]
+volumes: {data: , files: {driver_opts: {type: nfs, o: addr=192.0.2.9, device: ":/export"}}}
+""")
+        self.assertEqual(objects["Service/sql"]["spec"]["selector"],
+                         objects["Service/db"]["spec"]["selector"])
+        self.assertEqual([name for name in objects if name.startswith("Deployment/")],
+                         ["Deployment/db", "Deployment/web"])
+        pod = objects["Deployment/web"]["spec"]["template"]["spec"]
+        self.assertEqual(pod["containers"][0]["volumeMounts"][0], {
+            "name": "volume-1", "mountPath": "/d", "readOnly": True, "subPath": "part"})
+        self.assertEqual(pod["volumes"][1]["nfs"], {"server": "192.0.2.9", "path": "/export"})
 
     def test_names_that_would_merge_are_refused(self):
         done = self.run_convert("services: {a: {image: app, volumes: [db_data:/d]}}\n"
@@ -172,7 +213,14 @@ networks: {net: {internal: true}, unused: {driver: x}}
                 ("command: '${X'", "no closing brace"),
                 ("mem_limit: lots", "services.a.mem_limit: expected a size"),
                 ("image: twice", 'line 1: the key "image" is repeated'),
-                ("labels: &x [*x]", "aliases expand without end"),
+                ("labels: &x [*x]", "the anchor &x contains an alias of itself"),
+                ("network_mode: service:vpn", "only none, host and bridge are supported"),
+                ("security_opt: [seccomp=p.json]", "security_opt[0]: Skiff cannot apply"),
+                ("security_opt: ['apparmor:strict']", "security_opt[0]: Skiff cannot apply"),
+                ("runtime: runsc", 'services.a.runtime: "runsc" is not supported'),
+                ("userns_mode: auto", 'services.a.userns_mode: "auto" is not supported'),
+                ("user: '4294967296'", "services.a.user: expected a name, or a number"),
+                ("stop_signal: SIGNONE", "services.a.stop_signal: expected a signal"),
                 ("ports: [", "compose.yaml: line 1")]:
             done = self.run_convert(f"services: {{a: {{image: app, {service}}}}}")
             self.assertEqual((done.returncode, done.stdout), (1, ""), service)

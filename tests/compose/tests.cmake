@@ -1,2 +1,3 @@
-# `skiff compose`. projects_test runs real containers and needs root.
+# `skiff compose`.
+# Except for convert_test and loading_test, they run real containers and need root.
 skiff_script_tests(compose SKIP_RETURN_CODE 77)

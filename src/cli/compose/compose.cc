@@ -4,47 +4,40 @@
 #include <array>
 #include <iomanip>
 #include <iostream>
+#include <map>
 #include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/codec.h"
+#include "base/missing_feature.h"
 #include "base/status.h"
 #include "cli/compose/conversion.h"
 #include "cli/compose/deployed_project.h"
-#include "cli/compose/field.h"
 #include "cli/compose/image_build.h"
+#include "cli/compose/removal.h"
 
 namespace skiff::cli::compose {
 namespace {
 
 using api::JsonValue;
 
-// Everything that the conversion makes, except claims.
-constexpr std::array kKinds = {"Deployment",    "DaemonSet", "Job",      "Service",
-                               "NetworkPolicy", "Secret",    "ConfigMap"};
 constexpr char kTemplateAnnotation[] = "skiff.dev/compose-template";
 constexpr absl::Duration kLogInterval = absl::Milliseconds(300);
 
-absl::StatusOr<Conversion> ConvertAndWarn(const Common& common, const Project& project) {
-  SKIFF_ASSIGN_OR_RETURN(Conversion out, ConvertProject(project, NamespaceOf(common, project)));
+absl::StatusOr<Conversion> ConvertAndWarn(const Common& common, const Project& project,
+                                          bool portable) {
+  SKIFF_ASSIGN_OR_RETURN(Conversion out,
+                         ConvertProject(project, {NamespaceOf(common, project), portable}));
   for (const std::string& warning : out.warnings) std::cerr << "Warning: " << warning << "\n";
   return out;
 }
 
-const JsonValue& AnnotationsOf(const JsonValue& object) {
-  return MemberOf(MemberOf(object, "metadata"), "annotations");
-}
-
-const JsonValue& TemplateOf(const JsonValue& workload) {
-  return MemberOf(MemberOf(workload, "spec"), "template");
-}
-
-// Marks the pods with a hash of their template and image. A new image then replaces the pods, and
-// new pods can be told from old ones.
-void MarkTemplate(const std::string& image_id, JsonValue* workload) {
-  const size_t hash = std::hash<std::string>()(TemplateOf(*workload).ToString() + image_id);
+// Marks the pods with a hash of their template and of `more`, which has the ID of a built image.
+// A change of either then replaces the pods, and new pods can be told from old ones.
+void MarkTemplate(const std::string& more, JsonValue* workload) {
+  const size_t hash = std::hash<std::string>()(TemplateOf(*workload).ToString() + more);
   JsonValue& annotations =
       workload->Member("spec").Member("template").Member("metadata").Member("annotations");
   if (annotations.is_null()) annotations = JsonValue::Object();
@@ -63,14 +56,6 @@ bool HasCondition(const JsonValue& object, absl::string_view type) {
                         });
 }
 
-absl::Status AwaitNoPods(DeployedProject* deployed, const std::string& service,
-                         absl::Duration timeout) {
-  return DeployedProject::Await(timeout, [&]() -> absl::StatusOr<std::string> {
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> pods, deployed->List("Pod", service));
-    return pods.empty() ? "" : absl::StrCat("pod ", NameOf(pods[0]), " is still stopping");
-  });
-}
-
 // Returns what keeps a service from meeting a condition of depends_on, or "".
 absl::StatusOr<std::string> Obstacle(DeployedProject* deployed, const Service& service,
                                      const std::string& condition) {
@@ -80,10 +65,6 @@ absl::StatusOr<std::string> Obstacle(DeployedProject* deployed, const Service& s
   if (MemberOf(workload, "spec").TextOf("replicas") == "0") return "";
   SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> jobs, deployed->List("Job", service.name));
   if (!jobs.empty() && HasCondition(jobs[0], "Complete")) return "";
-  if (!jobs.empty() && HasCondition(jobs[0], "Failed") && condition != "service_started") {
-    return absl::AbortedError(
-        absl::StrCat(subject, " has failed: see `skiff compose logs ", service.name, "`"));
-  }
   SKIFF_ASSIGN_OR_RETURN(std::vector<JsonValue> pods, deployed->List("Pod", service.name));
   std::erase_if(pods, [&workload](const JsonValue& pod) {
     return MarkOf(pod) != MarkOf(TemplateOf(workload)) ||
@@ -91,11 +72,19 @@ absl::StatusOr<std::string> Obstacle(DeployedProject* deployed, const Service& s
   });
   for (const JsonValue& pod : pods) {
     const ContainerState state = StateOf(pod);
-    const std::string text = absl::StrCat(subject, " is ", DisplayText(state));
     if (state.reason == "ImagePullBackOff" || state.reason == "ErrImageNeverPull" ||
-        state.reason == "SysctlForbidden") {
-      return absl::AbortedError(text);
+        state.reason == "SysctlForbidden" || state.reason == kHostLimitationReason ||
+        state.reason == "CreateContainerConfigError") {
+      return absl::AbortedError(absl::StrCat(subject, " is ", DisplayText(state)));
     }
+  }
+  if (!jobs.empty() && HasCondition(jobs[0], "Failed") && condition != "service_started") {
+    return absl::AbortedError(
+        absl::StrCat(subject, " has failed: see `skiff compose logs ", service.name, "`"));
+  }
+  for (const JsonValue& pod : pods) {
+    const ContainerState state = StateOf(pod);
+    const std::string text = absl::StrCat(subject, " is ", DisplayText(state));
     const bool started =
         state.phase != ContainerState::Phase::kWaiting || state.reason == "CrashLoopBackOff";
     if (must_complete || !(condition == "service_healthy" ? state.healthy : started)) return text;
@@ -103,34 +92,38 @@ absl::StatusOr<std::string> Obstacle(DeployedProject* deployed, const Service& s
   return pods.empty() ? subject + " has no pod" : "";
 }
 
-// Deletes what the services no longer have, and with `remove_orphans` the services that are gone.
-absl::Status Prune(DeployedProject* deployed, const Conversion& wanted, bool remove_orphans) {
-  std::set<std::string> objects;
-  std::set<std::string> services;
-  for (const Service& service : wanted.services) {
-    services.insert(service.name);
-    for (const JsonValue& each : service.objects)
-      objects.insert(each.TextOf("kind") + NameOf(each));
-  }
-  for (const char* kind : kKinds) {
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> live, deployed->List(kind));
-    for (const JsonValue& object : live) {
-      if (ServiceOf(object).empty() || objects.contains(kind + NameOf(object))) continue;
-      if (remove_orphans || services.contains(ServiceOf(object))) {
-        SKIFF_RETURN_IF_ERROR(deployed->Delete(object));
-      } else if (!TemplateOf(object).is_null()) {
-        std::cerr << "Warning: service " << ServiceOf(object)
-                  << " is not in the project any more; --remove-orphans removes it\n";
-      }
+// A pod can keep its address only on the same node, so new pods prefer the nodes of the old ones.
+absl::Status PreferPresentNodes(DeployedProject* deployed, const std::string& service,
+                                JsonValue* workload) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> live, deployed->List("Deployment", service));
+  if (live.empty()) return absl::OkStatus();
+  JsonValue affinity = MemberOf(MemberOf(TemplateOf(live[0]), "spec"), "affinity");
+  if (MarkOf(TemplateOf(live[0])) != MarkOf(TemplateOf(*workload))) {
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> pods, deployed->List("Pod", service));
+    std::set<std::string> terms;
+    for (const JsonValue& pod : pods) {
+      const std::string& node = MemberOf(pod, "spec").TextOf("nodeName");
+      if (node.empty()) continue;
+      terms.insert(absl::StrCat(
+          R"({"weight":100,"preference":{"matchFields":[{"key":"metadata.name","operator":"In",)",
+          R"("values":[)", api::JsonString(node), "]}]}}"));
     }
+    if (terms.empty()) return absl::OkStatus();
+    SKIFF_ASSIGN_OR_RETURN(
+        affinity, JsonValue::Parse(absl::StrCat(
+                      R"({"nodeAffinity":{"preferredDuringSchedulingIgnoredDuringExecution":[)",
+                      absl::StrJoin(terms, ","), "]}}")));
   }
+  if (affinity.is_null()) return absl::OkStatus();
+  workload->Member("spec").Member("template").Member("spec").Member("affinity") = affinity;
   return absl::OkStatus();
 }
 
 // A Job cannot be changed, and one that has ended runs again, as a stopped container does.
 absl::Status ApplyWorkload(DeployedProject* deployed, const Service& service,
                            absl::Duration timeout) {
-  const JsonValue& workload = service.objects.back();
+  JsonValue workload = service.objects.back();
+  SKIFF_RETURN_IF_ERROR(PreferPresentNodes(deployed, service.name, &workload));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> jobs, deployed->List("Job", service.name));
   for (const JsonValue& job : jobs) {
     const bool same = MarkOf(TemplateOf(job)) == MarkOf(TemplateOf(workload)) &&
@@ -138,16 +131,18 @@ absl::Status ApplyWorkload(DeployedProject* deployed, const Service& service,
                           MemberOf(workload, "spec").TextOf("completions");
     if (same && !HasCondition(job, "Complete") && !HasCondition(job, "Failed")) continue;
     SKIFF_RETURN_IF_ERROR(deployed->Delete(job));
-    SKIFF_RETURN_IF_ERROR(AwaitNoPods(deployed, service.name, timeout));
+    SKIFF_RETURN_IF_ERROR(deployed->AwaitNoPods(
+        [&service](const std::string& other) { return other == service.name; }, timeout));
   }
   return deployed->Apply(workload);
 }
 
 absl::Status StartServices(DeployedProject* deployed, const Conversion& wanted,
                            absl::Duration timeout) {
+  std::map<std::string, const Service*> by_name;
+  for (const Service& service : wanted.services) by_name[service.name] = &service;
   const auto await = [&](const std::string& name, const std::string& condition) {
-    const Service& service =
-        *absl::c_find_if(wanted.services, [&](const Service& each) { return each.name == name; });
+    const Service& service = *by_name.at(name);
     return DeployedProject::Await(timeout, [&] { return Obstacle(deployed, service, condition); });
   };
   for (const JsonValue& object : wanted.shared_objects)
@@ -171,62 +166,65 @@ absl::Status StartServices(DeployedProject* deployed, const Conversion& wanted,
   return absl::OkStatus();
 }
 
-// "KIND/NAME" of what the file marks as external, which the project may have made earlier.
-std::set<std::string> ExternalObjects(const Project& project) {
-  std::set<std::string> out;
-  Findings ignored;
-  const Field root(project.document, &ignored);
-  for (const auto& [section, kind] : {std::pair{"volumes", "PersistentVolumeClaim/"},
-                                      {"secrets", "Secret/"},
-                                      {"configs", "ConfigMap/"}}) {
-    for (const Field& entry : root[section].Entries()) {
-      if (!entry["external"].Bool(/*otherwise=*/entry.Has("external"))) continue;
-      out.insert(kind + DnsLabelOf(entry["name"].Text(entry.key())));
-    }
-  }
-  return out;
-}
-
-absl::Status Remove(DeployedProject* deployed, const Project& project, const Options& options) {
-  const std::set<std::string> external = ExternalObjects(project);
-  const auto list = [&](const std::string& kind) -> absl::StatusOr<std::vector<JsonValue>> {
-    SKIFF_ASSIGN_OR_RETURN(std::vector<JsonValue> all, deployed->List(kind));
-    std::erase_if(
-        all, [&](const JsonValue& each) { return external.contains(kind + "/" + NameOf(each)); });
-    return all;
-  };
+absl::StatusOr<Removal> RemovalFor(DeployedProject* deployed, const Project& project,
+                                   const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const absl::Duration timeout,
                          ParseDurationFlag("--timeout", options.timeout));
-  std::vector<std::string> kinds(kKinds.begin(), kKinds.end());
-  if (options.volumes) kinds.emplace_back("PersistentVolumeClaim");
-  for (const std::string& kind : kinds) {
-    // The pods keep their names and their isolation while they stop.
-    if (kind == "Service") SKIFF_RETURN_IF_ERROR(AwaitNoPods(deployed, "", timeout));
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> objects, list(kind));
-    for (const JsonValue& object : objects) {
-      SKIFF_RETURN_IF_ERROR(deployed->Delete(object));
-      if (!TemplateOf(object).is_null()) std::cout << "service " << NameOf(object) << " removed\n";
+  SKIFF_ASSIGN_OR_RETURN(Membership membership, MembershipOf(project));
+  Orphans orphans = project.HasFlag("COMPOSE_IGNORE_ORPHANS") ? Orphans::kIgnore : Orphans::kWarn;
+  if (options.remove_orphans || project.HasFlag("COMPOSE_REMOVE_ORPHANS")) {
+    if (orphans == Orphans::kIgnore) {
+      return absl::InvalidArgumentError("COMPOSE_IGNORE_ORPHANS rules out removing the orphans");
     }
+    orphans = Orphans::kRemove;
   }
-  return DeployedProject::Await(timeout, [&]() -> absl::StatusOr<std::string> {
-    SKIFF_ASSIGN_OR_RETURN(const auto claims, list("PersistentVolumeClaim"));
-    if (!options.volumes || claims.empty()) return "";
-    return absl::StrCat("volume ", NameOf(claims[0]), " is still in use");
+  return Removal(deployed, std::move(membership), orphans, timeout);
+}
+
+absl::Status CheckIsolation(DeployedProject* deployed, const Conversion& wanted) {
+  const auto isolated = absl::c_find_if(wanted.services, [](const Service& service) {
+    return absl::c_any_of(service.objects, [](const JsonValue& object) {
+      return object.TextOf("kind") == "NetworkPolicy";
+    });
   });
+  if (isolated == wanted.services.end() || !deployed->DisablesNetworkPolicy()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("the networks of service ", isolated->name,
+                   " cannot be isolated, because the cluster runs with --disable network-policy"));
+}
+
+// Builds the images, and marks the templates. `wanted` is in dependency order.
+absl::Status PrepareWorkloads(const Options& options, Conversion* wanted) {
+  std::map<std::string, std::string> marks;
+  for (Service& service : wanted->services) {
+    absl::StatusOr<std::string> more = "";
+    if (service.build) more = EnsureImage(*service.build, options.data_dir, options.build);
+    SKIFF_RETURN_IF_ERROR(Annotate(more.status(), "service " + service.name));
+    for (const Dependency& dependency : service.dependencies) {
+      if (dependency.restart) *more += marks.at(dependency.service);
+    }
+    MarkTemplate(*more, &service.objects.back());
+    marks[service.name] = MarkOf(TemplateOf(service.objects.back()));
+  }
+  return absl::OkStatus();
 }
 
 // Prints logs until a signal comes or, if all services are Jobs, until they have ended.
-absl::Status Attach(DeployedProject* deployed, const Project& project, const Conversion& wanted,
-                    const Options& options) {
+absl::Status Attach(DeployedProject* deployed, const Conversion& wanted, Removal* removal) {
+  std::set<std::string> services;
+  for (const Service& service : wanted.services) services.insert(service.name);
   do {
     SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> jobs, deployed->List("Job"));
-    SKIFF_RETURN_IF_ERROR(deployed->PrintNewLogs({}, -1));
-    const auto ended = absl::c_count_if(jobs, [](const JsonValue& job) {
-      return HasCondition(job, "Complete") || HasCondition(job, "Failed");
+    SKIFF_RETURN_IF_ERROR(deployed->PrintNewLogs(services, -1));
+    const auto ended = absl::c_count_if(jobs, [&services](const JsonValue& job) {
+      return services.contains(ServiceOf(job)) &&
+             (HasCondition(job, "Complete") || HasCondition(job, "Failed"));
     });
-    if (static_cast<size_t>(ended) == wanted.services.size()) return absl::OkStatus();
+    if (static_cast<size_t>(ended) == services.size()) return absl::OkStatus();
   } while (SleepUnlessInterrupted(kLogInterval));
-  return Remove(deployed, project, options);
+  return removal->Down(/*volumes=*/false);
 }
 
 std::string PortsOf(const JsonValue& pod, const std::vector<JsonValue>& services) {
@@ -257,26 +255,26 @@ absl::Status Up(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const absl::Duration timeout,
                          ParseDurationFlag("--timeout", options.timeout));
   SKIFF_ASSIGN_OR_RETURN(const Project project, LoadProject(options.project));
-  SKIFF_ASSIGN_OR_RETURN(Conversion wanted, ConvertAndWarn(common, project));
+  SKIFF_ASSIGN_OR_RETURN(Conversion wanted, ConvertAndWarn(common, project, /*portable=*/false));
   SKIFF_ASSIGN_OR_RETURN(DeployedProject deployed, DeployedProject::Open(common, project));
   SKIFF_RETURN_IF_ERROR(deployed.List("Pod").status());  // Before a build, which takes long.
-  for (Service& service : wanted.services) {
-    absl::StatusOr<std::string> image_id = "";
-    if (service.build) image_id = EnsureImage(*service.build, options.data_dir, options.build);
-    SKIFF_RETURN_IF_ERROR(Annotate(image_id.status(), "service " + service.name));
-    MarkTemplate(*image_id, &service.objects.back());
-  }
+  SKIFF_ASSIGN_OR_RETURN(Removal removal, RemovalFor(&deployed, project, options));
+  SKIFF_RETURN_IF_ERROR(CheckIsolation(&deployed, wanted));
+  SKIFF_RETURN_IF_ERROR(PrepareWorkloads(options, &wanted));
   SKIFF_RETURN_IF_ERROR(deployed.CreateNamespace());
-  SKIFF_RETURN_IF_ERROR(Prune(&deployed, wanted, options.remove_orphans));
+  SKIFF_RETURN_IF_ERROR(removal.MakeRoomFor(wanted));
   SKIFF_RETURN_IF_ERROR(StartServices(&deployed, wanted, timeout));
   std::cout << "ready in namespace " << deployed.name_space() << std::endl;
-  return options.detach ? absl::OkStatus() : Attach(&deployed, project, wanted, options);
+  return options.detach ? absl::OkStatus() : Attach(&deployed, wanted, &removal);
 }
 
 absl::Status Down(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const Project project, LoadProject(options.project));
   SKIFF_ASSIGN_OR_RETURN(DeployedProject deployed, DeployedProject::Open(common, project));
-  return Remove(&deployed, project, options);
+  // A variable that is not set may change the project's name or the names of its volumes.
+  for (const std::string& warning : project.warnings) std::cerr << "Warning: " << warning << "\n";
+  SKIFF_ASSIGN_OR_RETURN(Removal removal, RemovalFor(&deployed, project, options));
+  return removal.Down(options.volumes);
 }
 
 absl::Status Ps(const Common& common, const Options& options) {
@@ -305,12 +303,17 @@ absl::Status Ps(const Common& common, const Options& options) {
 
 absl::Status Logs(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const Project project, LoadProject(options.project));
-  std::vector<std::string> services;
+  SKIFF_ASSIGN_OR_RETURN(const Membership membership, MembershipOf(project));
+  std::set<std::string> services;
+  if (options.services.empty()) {
+    services = membership.enabled;
+    services.insert(membership.disabled.begin(), membership.disabled.end());
+  }
   for (const std::string& name : options.services) {
     if (MemberOf(project.document, "services").Find(name) == nullptr) {
       return absl::NotFoundError(absl::StrCat("the project has no service \"", name, "\""));
     }
-    services.push_back(DnsLabelOf(name));
+    services.insert(DnsLabelOf(name));
   }
   SKIFF_ASSIGN_OR_RETURN(DeployedProject deployed, DeployedProject::Open(common, project));
   SKIFF_RETURN_IF_ERROR(deployed.PrintNewLogs(services, options.tail));
@@ -322,7 +325,8 @@ absl::Status Logs(const Common& common, const Options& options) {
 
 absl::Status PrintManifests(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const Project project, LoadProject(options.project));
-  SKIFF_ASSIGN_OR_RETURN(const Conversion conversion, ConvertAndWarn(common, project));
+  SKIFF_ASSIGN_OR_RETURN(const Conversion conversion,
+                         ConvertAndWarn(common, project, /*portable=*/true));
   std::vector<JsonValue> objects = conversion.shared_objects;
   for (const Service& service : conversion.services) {
     objects.insert(objects.end(), service.objects.begin(), service.objects.end());

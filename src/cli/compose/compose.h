@@ -17,7 +17,7 @@ struct Options {
   ProjectOptions project;
   bool detach = false;                // up
   bool build = false;                 // up
-  bool remove_orphans = false;        // up
+  bool remove_orphans = false;        // up, down
   std::string data_dir;               // up
   std::string timeout = "5m";         // up, down
   bool volumes = false;               // down

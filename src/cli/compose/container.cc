@@ -1,12 +1,14 @@
 // The container of a Compose service, and the settings of its pod.
 #include <algorithm>
+#include <csignal>
+#include <cstring>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "api/container_annotations.h"
 #include "api/quantity.h"
 #include "cli/compose/parts.h"
 
@@ -14,6 +16,7 @@ namespace skiff::cli::compose {
 namespace {
 
 constexpr int kDefaultHealthSeconds = 30;
+constexpr char kPidsLimitKey[] = "skiff.dev/pids-limit";
 constexpr int kDefaultStopSeconds = 10;
 
 // The kubelet expands $(NAME) and $$ in commands and variables.
@@ -37,20 +40,27 @@ void ConvertCommand(const Field& service, corev1::Container* container) {
 }
 
 void ConvertEnvironment(const Field& service, Context* context, corev1::Container* container) {
-  const Variables& host = context->project.variables;
+  const std::vector<Field> entries = service["environment"].Entries();
+  Variables own;
+  for (const Field& entry : entries) {
+    if (entry) own[entry.key()] = entry.Text();
+  }
+  const Scope scope = {&context->project.variables, &own};
   Variables variables;
   for (const Field& file : service["env_file"].Items()) {
-    const bool required = !file.is_mapping() || file["required"].Bool(true);
-    const std::string path = context->HostPath((file.is_mapping() ? file["path"] : file).Text());
-    const absl::Status read =
-        ReadEnvFile(path, host, &variables, &context->project.unset_variables);
+    const std::string path = file["path"].Text();
+    const std::string format = file["format"].Text();
+    const bool required = file["required"].Bool(true);
+    if (!format.empty() && format != "raw") file["format"].Fail("expected raw");
+    if (!file.Spend(0, 0)) return;
+    const absl::Status read = format == "raw"
+                                  ? ReadRawEnvFile(path, scope, &context->inputs, &variables)
+                                  : ReadEnvFile(path, scope, &context->inputs, &variables);
     if (!read.ok() && (required || !absl::IsNotFound(read))) file.Fail(read.message());
   }
-  for (const Field& entry : service["environment"].Entries()) {
+  for (const Field& entry : entries) {
     variables.erase(entry.key());
-    if (entry || host.contains(entry.key())) {
-      variables[entry.key()] = entry ? entry.Text() : host.at(entry.key());
-    }
+    if (entry) variables[entry.key()] = entry.Text();
   }
   for (const auto& [name, value] : variables) {
     corev1::EnvVar* variable = container->add_env();
@@ -60,28 +70,89 @@ void ConvertEnvironment(const Field& service, Context* context, corev1::Containe
 }
 
 // A readiness probe, because Compose does not restart an unhealthy container.
-void ConvertHealthCheck(const Field& check, corev1::Container* container) {
-  if (!check) return;
+void ConvertHealthCheck(const Field& check, corev1::PodTemplateSpec* pod) {
   const Field test = check["test"];
   std::vector<std::string> words =
       test.is_text() ? std::vector<std::string>{"CMD-SHELL", test.Text()} : test.Words();
   if (check["disable"].Bool() || (!words.empty() && words[0] == "NONE")) return check.Skip();
-  if (words.empty()) return check.Warn("it has no test, and an image's HEALTHCHECK is not run");
+  // A pod is not ready until its first success anyway, so early failures do not count.
+  static_cast<void>(check["start_period"].Seconds());
+  const std::optional<int32_t> period = check["interval"].Seconds();
+  const std::optional<int32_t> timeout = check["timeout"].Seconds();
+  const std::optional<int32_t> retries = check["retries"].Count();
+  if (words.empty()) {
+    api::JsonValue settings = api::JsonValue::Object();
+    if (period) settings.Member("periodSeconds") = api::JsonValue::Number(*period);
+    if (timeout) settings.Member("timeoutSeconds") = api::JsonValue::Number(*timeout);
+    if (retries) settings.Member("failureThreshold") = api::JsonValue::Number(*retries);
+    return SetAnnotation(api::kImageHealthCheckAnnotation, settings.ToString(), pod);
+  }
   if (words.size() < 2 || (words[0] != "CMD" && words[0] != "CMD-SHELL")) {
     return test.Fail("expected a command line, or a list that begins with CMD, CMD-SHELL or NONE");
   }
-  corev1::Probe* probe = container->mutable_readiness_probe();
+  corev1::Probe* probe = pod->mutable_spec()->mutable_containers(0)->mutable_readiness_probe();
   corev1::ExecAction* exec = probe->mutable_handler()->mutable_exec();
   if (words[0] == "CMD-SHELL") {
     exec->add_command("/bin/sh");
     exec->add_command("-c");
   }
   for (size_t i = 1; i < words.size(); ++i) exec->add_command(Literal(words[i]));
-  probe->set_period_seconds(check["interval"].Seconds().value_or(kDefaultHealthSeconds));
-  probe->set_timeout_seconds(check["timeout"].Seconds().value_or(kDefaultHealthSeconds));
-  probe->set_failure_threshold(check["retries"].Count().value_or(3));
-  // A pod is not ready until its first success anyway, so early failures do not count.
-  static_cast<void>(check["start_period"].Seconds());
+  probe->set_period_seconds(period.value_or(kDefaultHealthSeconds));
+  probe->set_timeout_seconds(timeout.value_or(kDefaultHealthSeconds));
+  probe->set_failure_threshold(retries.value_or(3));
+}
+
+// Kubernetes has one hook of each kind, which runs as the container does.
+void ConvertHook(const Field& hooks, bool starts, corev1::Container* container) {
+  const std::vector<Field> items = hooks.Items();
+  if (items.empty()) return;
+  if (items.size() > 1) return hooks.Fail("only one hook is supported; join them with sh -c");
+  if (items[0].Has("user")) items[0]["user"].Fail("a hook runs as the service's user");
+  corev1::Lifecycle* lifecycle = container->mutable_lifecycle();
+  corev1::ExecAction* exec =
+      (starts ? lifecycle->mutable_post_start() : lifecycle->mutable_pre_stop())->mutable_exec();
+  for (const std::string& word : items[0]["command"].Words()) exec->add_command(word);
+  if (exec->command().empty()) items[0].Fail("it needs a command");
+}
+
+bool IsSignal(const std::string& text) {
+  const std::string name(absl::StripPrefix(absl::AsciiStrToUpper(text), "SIG"));
+  if (int number = 0; absl::SimpleAtoi(text, &number)) return number > 0 && number <= SIGRTMAX;
+  for (int number = 1; number <= SIGSYS; ++number) {
+    if (name == sigabbrev_np(number)) return true;
+  }
+  for (int offset = 1; offset <= SIGRTMAX - SIGRTMIN; ++offset) {
+    if (name == absl::StrCat("RTMIN+", offset) || name == absl::StrCat("RTMAX-", offset))
+      return true;
+  }
+  return name == "RTMIN" || name == "RTMAX";
+}
+
+void ConvertStopping(const Field& service, corev1::PodTemplateSpec* pod) {
+  pod->mutable_spec()->set_termination_grace_period_seconds(
+      service["stop_grace_period"].Seconds().value_or(kDefaultStopSeconds));
+  const Field signal = service["stop_signal"];
+  if (!signal) return;
+  if (!IsSignal(signal.Text())) signal.Fail("expected a signal such as SIGINT");
+  SetAnnotation(api::kStopSignalAnnotation, signal.Text(), pod);
+}
+
+// cpu_quota is in microseconds of each cpu_period.
+int64_t QuotaMillis(const Field& service) {
+  constexpr int32_t kDefaultPeriod = 100'000;
+  const int64_t period = service["cpu_period"].Count().value_or(0);
+  const int64_t quota =
+      service["cpu_quota"].Text() == "-1" ? 0 : service["cpu_quota"].Count().value_or(0);
+  return quota == 0 ? 0
+                    : std::max<int64_t>(quota * 1000 / (period > 0 ? period : kDefaultPeriod), 1);
+}
+
+void ConvertPidsLimit(const Field& service, corev1::PodTemplateSpec* pod) {
+  const Field deployed = service["deploy"]["resources"]["limits"]["pids"];
+  const Field own = service["pids_limit"];
+  const Field& limit = deployed ? deployed : own;
+  if (limit.Text() == "-1" || limit.Text() == "0") return limit.Warn("the node's limit applies");
+  if (const auto count = limit.Count()) SetAnnotation(kPidsLimitKey, absl::StrCat(*count), pod);
 }
 
 void ConvertResources(const Field& service, corev1::Container* container) {
@@ -103,51 +174,43 @@ void ConvertResources(const Field& service, corev1::Container* container) {
   const auto bytes = [](const Field& field) {
     return api::Quantity::FromInt(field.Bytes().value_or(0), api::Quantity::Format::kBinarySi);
   };
-  set("cpu", cores(either(limits["cpus"], service["cpus"])), cores(reserved["cpus"]));
+  const Field cpus = either(limits["cpus"], service["cpus"]);
+  set("cpu", cpus ? cores(cpus) : api::Quantity::FromMilli(QuotaMillis(service)),
+      cores(reserved["cpus"]));
   set("memory", bytes(either(limits["memory"], service["mem_limit"])),
       bytes(either(reserved["memory"], service["mem_reservation"])));
 }
 
-void ConvertUser(const Field& user, corev1::Container* container) {
-  if (user.Text().empty()) return;
-  std::vector<int64_t> ids;
-  const std::string text = user.Text();
-  for (const absl::string_view part : absl::StrSplit(text, absl::MaxSplits(':', 1))) {
-    if (!absl::SimpleAtoi(part == "root" ? "0" : part, &ids.emplace_back())) {
-      return user.Warn("only numeric IDs are supported, so the image's user applies");
+void ConvertLabels(const Field& service, Context* context, corev1::PodTemplateSpec* pod) {
+  const auto add = [pod](const Field& field, const std::string& key, const std::string& value) {
+    const size_t slash = key.find('/');
+    const std::string prefix = slash == std::string::npos ? "a" : key.substr(0, slash);
+    const bool valid_prefix = IsLabelName(prefix) && !absl::StrContains(prefix, '_') &&
+                              prefix == absl::AsciiStrToLower(prefix);
+    if (valid_prefix && IsLabelName(absl::string_view(key).substr(slash + 1))) {
+      return SetAnnotation(key.c_str(), value, pod);
     }
-  }
-  container->mutable_security_context()->set_run_as_user(ids[0]);
-  if (ids.size() > 1) container->mutable_security_context()->set_run_as_group(ids[1]);
-}
-
-void ConvertPrivileges(const Field& service, corev1::Container* container) {
-  ConvertUser(service["user"], container);
-  const auto security = [container] { return container->mutable_security_context(); };
-  const auto capability = [](const Field& name) {
-    return std::string(absl::StripPrefix(absl::AsciiStrToUpper(name.Text()), "CAP_"));
+    field.Warn(absl::StrCat("\"", key, "\" is not a valid name for an annotation, and is ignored"));
   };
-  if (service["privileged"].Bool()) security()->set_privileged(true);
-  if (service["read_only"].Bool()) security()->set_read_only_root_filesystem(true);
-  for (const Field& name : service["cap_add"].Items()) {
-    security()->mutable_capabilities()->add_add(capability(name));
+  for (const Field& file : service["label_file"].Items()) {
+    Variables labels;
+    if (!file.Spend(0, 0)) return;
+    const absl::Status read = ReadEnvFile(file.Text(), {}, &context->inputs, &labels);
+    if (!read.ok()) file.Fail(read.message());
+    for (const auto& [key, value] : labels) add(file, key, value);
   }
-  for (const Field& name : service["cap_drop"].Items()) {
-    security()->mutable_capabilities()->add_drop(capability(name));
+  for (const char* key : {"labels", "annotations"}) {
+    for (const Field& label : service[key].Entries()) add(label, label.key(), label.Text());
   }
 }
 
-void ConvertLabels(const Field& labels, metav1::ObjectMeta* meta) {
-  constexpr size_t kMaxKeySize = 63;
-  const auto allowed = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("._-", c); };
-  for (const Field& label : labels.Entries()) {
-    const std::string& key = label.key();
-    if (!key.empty() && key.size() <= kMaxKeySize && std::all_of(key.begin(), key.end(), allowed) &&
-        absl::ascii_isalnum(key.front()) && absl::ascii_isalnum(key.back())) {
-      (*meta->mutable_annotations())[key] = label.Text();
-    } else {
-      label.Warn("this is not a valid name for an annotation, and is ignored");
-    }
+void ConvertPullPolicy(const Field& policy, corev1::Container* container) {
+  const std::string text = policy.Text("missing");
+  container->set_image_pull_policy(text == "always"  ? "Always"
+                                   : text == "never" ? "Never"
+                                                     : "IfNotPresent");
+  if (text != "always" && text != "never" && text != "missing" && text != "if_not_present") {
+    policy.Warn("only always, never and missing are supported");
   }
 }
 
@@ -158,27 +221,27 @@ void ConvertContainer(const Field& service, Context* context, corev1::PodTemplat
   corev1::Container* container = spec->mutable_containers(0);
   ConvertCommand(service, container);
   ConvertEnvironment(service, context, container);
-  ConvertHealthCheck(service["healthcheck"], container);
+  ConvertLabels(service, context, pod);  // First: the annotations of other keys take precedence.
+  ConvertHealthCheck(service["healthcheck"], pod);
+  ConvertHook(service["post_start"], /*starts=*/true, container);
+  ConvertHook(service["pre_stop"], /*starts=*/false, container);
+  ConvertStopping(service, pod);
   ConvertResources(service, container);
-  ConvertPrivileges(service, container);
-  ConvertLabels(service["labels"], pod->mutable_metadata());
+  ConvertPidsLimit(service, pod);
+  ConvertPullPolicy(service["pull_policy"], container);
+  const Field logging = service["logging"];
+  if (const std::string driver = logging["driver"].Text("local");
+      driver != "local" && driver != "json-file") {
+    logging.Warn("the output goes to the node's log files instead");
+  }
   if (service["working_dir"]) container->set_working_dir(service["working_dir"].Text());
   if (service["tty"].Bool()) container->set_tty(true);
   if (service["stdin_open"].Bool()) container->set_stdin(true);
-  const std::string pull = service["pull_policy"].Text();
-  container->set_image_pull_policy(pull == "always"  ? "Always"
-                                   : pull == "never" ? "Never"
-                                                     : "IfNotPresent");
-  if (!pull.empty() && pull != "always" && pull != "never" && pull != "missing") {
-    service["pull_policy"].Warn("only always, never and missing are supported");
-  }
   for (const Field& entry : service["sysctls"].Entries()) {
     corev1::Sysctl* sysctl = spec->mutable_security_context()->add_sysctls();
     sysctl->set_name(entry.key());
     sysctl->set_value(entry.Text());
   }
-  spec->set_termination_grace_period_seconds(
-      service["stop_grace_period"].Seconds().value_or(kDefaultStopSeconds));
   // A Compose application expects neither, and variables such as DB_PORT may mislead it.
   spec->set_automount_service_account_token(false);
   spec->set_enable_service_links(false);

@@ -1,9 +1,12 @@
 #include "cli/compose/conversion.h"
 
+#include <openssl/sha.h>
+
 #include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -11,13 +14,18 @@
 #include "api/codec.h"
 #include "base/image_reference.h"
 #include "base/status.h"
+#include "cli/compose/networks.h"
 #include "cli/compose/parts.h"
 
 namespace skiff::cli::compose {
 namespace {
 
 constexpr char kCompleted[] = "service_completed_successfully";
+constexpr char kNoSuchService[] = "there is no such service, or its profile is not enabled";
 constexpr int32_t kEndlessRetries = 1'000'000;
+constexpr size_t kMaxServices = 10'000;
+// An object counts as this many values, which limits a project to 50,000 objects.
+constexpr size_t kObjectCost = 10;
 
 std::optional<Build> BuildOf(const Field& service, const Context& context) {
   const Field build = service["build"];
@@ -28,22 +36,19 @@ std::optional<Build> BuildOf(const Field& service, const Context& context) {
       "localhost/", DnsLabelOf(context.project.name), "-", DnsLabelOf(service.key()))));
   if (!image.ok()) service["image"].Fail(image.status().message());
   out.image = image.value_or("");
-  out.context = build["context"].Text(".");
-  if (!absl::StrContains(out.context, "://")) out.context = context.HostPath(out.context);
+  out.context = build["context"].Text();
+  out.dockerfile_text = build["dockerfile_inline"].Text();
   if (build["dockerfile"]) {
     out.dockerfile = std::filesystem::path(out.context) / build["dockerfile"].Text();
   }
   out.target = build["target"].Text();
   for (const Field& argument : build["args"].Entries()) {
-    const auto inherited = context.project.variables.find(argument.key());
-    if (!argument && inherited == context.project.variables.end()) continue;
-    out.arguments.push_back(argument.key() + "=" +
-                            (argument ? argument.Text() : inherited->second));
+    if (argument) out.arguments.push_back(argument.key() + "=" + argument.Text());
   }
   return out;
 }
 
-std::vector<Dependency> DependenciesOf(const Field& service, const std::vector<Field>& services) {
+std::vector<Dependency> DependenciesOf(const Field& service, const Context& context) {
   std::vector<Dependency> out;
   for (const Field& entry : service["depends_on"].Entries()) {
     const std::string condition = entry["condition"].Text("service_started");
@@ -53,22 +58,28 @@ std::vector<Dependency> DependenciesOf(const Field& service, const std::vector<F
           absl::StrCat("expected service_started, service_healthy or ", kCompleted));
     }
     const bool required = entry["required"].Bool(true);
-    if (absl::c_any_of(services, [&](const Field& other) { return other.key() == entry.key(); })) {
-      out.push_back({DnsLabelOf(entry.key()), condition});
+    const bool restart = entry["restart"].Bool();
+    if (context.services.contains(entry.key())) {
+      out.push_back({DnsLabelOf(entry.key()), condition, restart});
     } else if (required) {
-      entry.Fail("there is no such service, or its profile is not enabled");
+      entry.Fail(kNoSuchService);
+    }
+  }
+  for (const char* key : {"links", "volumes_from"}) {
+    for (const Field& item : service[key].Items()) {
+      const std::string other = item.Text().substr(0, item.Text().find(':'));
+      if (!context.services.contains(other)) item.Fail(kNoSuchService);
+      out.push_back({DnsLabelOf(other), "service_started"});
     }
   }
   return out;
 }
 
 // Returns how often a Job is retried, or nothing for a service that is always restarted.
-std::optional<int32_t> RetriesOf(const Field& service, const std::vector<Field>& services) {
+std::optional<int32_t> RetriesOf(const Field& service, const Context& context) {
   const Field policy = service["deploy"]["restart_policy"];
   const Field field = policy["condition"] ? policy["condition"] : service["restart"];
-  const bool awaited = absl::c_any_of(services, [&service](const Field& other) {
-    return other["depends_on"][service.key()]["condition"].Text() == kCompleted;
-  });
+  const bool awaited = context.awaited.contains(service.key());
   const std::string text = field.Text(awaited ? "no" : "always");
   if (text == "always" || text == "unless-stopped" || text == "any") return std::nullopt;
   if (text == "no" || text == "none" || text == "false") return 0;
@@ -87,13 +98,13 @@ struct Scale {
   std::optional<int32_t> retries;
 };
 
-Scale ScaleOf(const Field& service, const std::vector<Field>& services) {
+Scale ScaleOf(const Field& service, const Context& context) {
   const Field mode = service["deploy"]["mode"];
   Scale out;
   out.global = mode.Text() == "global";
   out.replicas =
       service["deploy"]["replicas"].Count().value_or(service["scale"].Count().value_or(1));
-  out.retries = RetriesOf(service, services);
+  out.retries = RetriesOf(service, context);
   if (!out.global && mode.Text("replicated") != "replicated")
     mode.Fail("expected replicated or global");
   if (out.global && out.retries) mode.Note("the pods of a global service are always restarted");
@@ -131,54 +142,73 @@ api::JsonValue WorkloadOf(const std::string& name, const Scale& scale, corev1::P
   return context.Manifest(name, name, &deployment);
 }
 
-Service ConvertService(const Field& field, const std::vector<Field>& services, Context* context) {
-  Service out{DnsLabelOf(field.key()), BuildOf(field, *context), DependenciesOf(field, services)};
-  if (field.Has("extends")) field["extends"].Fail("it is not supported; use a YAML anchor");
+Service ConvertService(const Field& field, Context* context, Networks* networks) {
+  Service out{DnsLabelOf(field.key()), BuildOf(field, *context), DependenciesOf(field, *context)};
   corev1::PodTemplateSpec pod;
   corev1::Container* container = pod.mutable_spec()->add_containers();
   container->set_name(out.name);
   container->set_image(out.build ? out.build->image : field["image"].Text());
   if (container->image().empty()) field.Fail("it needs an image or a build");
-  const Scale scale = ScaleOf(field, services);
+  const Scale scale = ScaleOf(field, *context);
   ConvertContainer(field, context, &pod);
+  ConvertPrivileges(field, &pod);
   ConvertMounts(field, context, &pod);
   out.objects =
-      ConvertNetworking(field, services, !scale.global && scale.replicas > 1, *context, &pod);
+      ConvertNetworking(field, !scale.global && scale.replicas > 1, *context, networks, &pod);
   out.objects.push_back(WorkloadOf(out.name, scale, std::move(pod), *context));
   return out;
 }
 
-std::vector<Field> EnabledServices(const Context& context) {
+// Returns the enabled services in the order of the files, and indexes them in the context.
+std::vector<Field> EnabledServices(Context* context) {
   std::vector<Field> out;
-  const std::vector<std::string>& enabled = context.project.profiles;
-  for (const Field& service : context.root["services"].Entries()) {
-    const std::vector<Field> profiles = service["profiles"].Items();
-    const bool active = profiles.empty() || absl::c_any_of(profiles, [&](const Field& profile) {
-                          return absl::c_linear_search(enabled, profile.Text()) ||
-                                 absl::c_linear_search(enabled, "*");
-                        });
-    if (active) out.push_back(service);
-    if (!active) service.Skip();
+  const Field all = context->root["services"];
+  for (const Field& service : all.Entries()) {
+    for (const Field& profile : service["profiles"].Items()) profile.Text();  // Checks the types.
+    if (!context->project.Enables(service.value())) {
+      service.Skip();
+      continue;
+    }
+    if (out.size() == kMaxServices) {
+      all.Fail(absl::StrCat("the project exceeds the limit of ", kMaxServices, " services"));
+      return {};
+    }
+    out.push_back(service);
+    context->services.emplace(service.key(), service);
+    context->service_names.insert(DnsLabelOf(service.key()));
+    for (const Field& entry : service["depends_on"].Entries()) {
+      if (entry["condition"].Text() == kCompleted) context->awaited.insert(entry.key());
+    }
+    for (const Field& link : service["links"].Items()) {
+      const size_t colon = link.Text().find(':');
+      if (colon != std::string::npos) context->links.emplace(link.Text().substr(0, colon), link);
+    }
   }
-  if (out.empty()) context.root["services"].Fail("no service is defined and enabled");
+  if (out.empty()) all.Fail("no service is defined and enabled");
   return out;
 }
 
-absl::StatusOr<std::vector<Service>> InDependencyOrder(std::vector<Service> waiting) {
+// Of the services whose dependencies are placed, the first in the files comes next.
+absl::StatusOr<std::vector<Service>> InDependencyOrder(std::vector<Service> services) {
+  std::multimap<std::string, size_t> dependents;
+  std::vector<size_t> unplaced;  // For each service, how many of its dependencies are.
+  std::set<size_t> ready;
+  for (size_t i = 0; i < services.size(); ++i) {
+    for (const Dependency& each : services[i].dependencies) dependents.emplace(each.service, i);
+    unplaced.push_back(services[i].dependencies.size());
+    if (unplaced.back() == 0) ready.insert(i);
+  }
   std::vector<Service> out;
-  std::set<std::string> placed;
-  while (!waiting.empty()) {
-    const auto next = absl::c_find_if(waiting, [&placed](const Service& service) {
-      return absl::c_all_of(service.dependencies,
-                            [&](const Dependency& each) { return placed.contains(each.service); });
-    });
-    if (next == waiting.end()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("services.", waiting[0].name, ".depends_on: it leads to a cycle"));
+  while (!ready.empty()) {
+    out.push_back(std::move(services[ready.extract(ready.begin()).value()]));
+    for (auto [at, end] = dependents.equal_range(out.back().name); at != end; ++at) {
+      if (--unplaced[at->second] == 0) ready.insert(at->second);
     }
-    placed.insert(next->name);
-    out.push_back(std::move(*next));
-    waiting.erase(next);
+  }
+  for (size_t i = 0; i < services.size(); ++i) {
+    if (unplaced[i] == 0) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("services.", services[i].name, ".depends_on: it leads to a cycle"));
   }
   return out;
 }
@@ -201,7 +231,7 @@ absl::Status CheckUniqueNames(const std::vector<Service>& services) {
 
 std::string DnsLabelOf(absl::string_view name) {
   constexpr size_t kMaxSize = 53;  // A label has at most 63 bytes, including a suffix.
-  std::string out = absl::AsciiStrToLower(name);
+  std::string out = absl::AsciiStrToLower(name.substr(0, kMaxSize));
   absl::c_replace_if(
       out, [](char c) { return !absl::ascii_isalnum(c); }, '-');
   if (out.empty() || !absl::ascii_isalpha(out[0])) out.insert(0, "x");
@@ -209,14 +239,18 @@ std::string DnsLabelOf(absl::string_view name) {
   return out.substr(0, out.find_last_not_of('-') + 1);
 }
 
-std::string Context::HostPath(const std::string& path) const {
-  const auto home = project.variables.find("HOME");
-  const bool in_home = path == "~" || absl::StartsWith(path, "~/");
-  const std::filesystem::path whole = in_home && home != project.variables.end()
-                                          ? std::filesystem::path(home->second + path.substr(1))
-                                          : project.directory / path;
-  const std::string out = whole.lexically_normal();
-  return out == "/" ? out : std::string(absl::StripSuffix(out, "/"));
+std::string ShortDigest(absl::string_view text, size_t bytes) {
+  unsigned char digest[SHA256_DIGEST_LENGTH];
+  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest);
+  return absl::BytesToHexString(
+      {reinterpret_cast<const char*>(digest), std::min(bytes, sizeof digest)});
+}
+
+bool IsLabelName(absl::string_view name) {
+  constexpr size_t kMaxSize = 63;
+  const auto allowed = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("._-", c); };
+  return !name.empty() && name.size() <= kMaxSize && absl::c_all_of(name, allowed) &&
+         absl::ascii_isalnum(name.front()) && absl::ascii_isalnum(name.back());
 }
 
 std::map<std::string, std::string> Context::Labels(const std::string& service) const {
@@ -227,9 +261,10 @@ std::map<std::string, std::string> Context::Labels(const std::string& service) c
 
 api::JsonValue Context::Manifest(const std::string& name, const std::string& service,
                                  google::protobuf::Message* object) const {
+  if (!root.Spend(kObjectCost, object->ByteSizeLong())) return {};
   metav1::ObjectMeta* meta = api::MutableMetaOf(object);
   meta->set_name(name);
-  meta->set_namespace_(name_space);
+  meta->set_namespace_(options.name_space);
   for (const auto& [key, value] : Labels(service)) (*meta->mutable_labels())[key] = value;
   const api::ResourceInfo& resource = api::ResourceOfDescriptor(object->GetDescriptor());
   const std::string version =
@@ -241,15 +276,19 @@ api::JsonValue Context::Manifest(const std::string& name, const std::string& ser
   return out;
 }
 
-absl::StatusOr<Conversion> ConvertProject(const Project& project, const std::string& name_space) {
-  Findings findings;
-  Context context{project, name_space, Field(project.document, &findings)};
+absl::StatusOr<Conversion> ConvertProject(const Project& project, const ConvertOptions& options) {
+  Findings findings{Inputs(project.reader)};
+  for (const std::string& warning : project.warnings) findings.inputs.Warn(warning);
+  Context context{project, options, Field(project.document, &findings), findings.inputs};
   for (const char* key : {"name", "version"}) context.root[key].Skip();
-  if (context.root.Has("include")) context.root["include"].Fail("it is not supported; repeat -f");
-  const std::vector<Field> fields = EnabledServices(context);
+  const std::vector<Field> fields = EnabledServices(&context);
+  Networks networks(context);
   std::vector<Service> services;
   services.reserve(fields.size());
-  for (const Field& field : fields) services.push_back(ConvertService(field, fields, &context));
+  for (const Field& field : fields) {
+    SKIFF_RETURN_IF_ERROR(findings.error);
+    services.push_back(ConvertService(field, &context, &networks));
+  }
   // As in Compose, a definition that no service uses has no effect.
   for (const char* section : {"volumes", "networks", "secrets", "configs"}) {
     for (const Field& unused : context.root[section].Unread()) unused.Skip();
@@ -257,15 +296,13 @@ absl::StatusOr<Conversion> ConvertProject(const Project& project, const std::str
   SKIFF_RETURN_IF_ERROR(findings.error);
   SKIFF_RETURN_IF_ERROR(CheckUniqueNames(services));
   context.root.WarnOfUnread();
+  SKIFF_RETURN_IF_ERROR(findings.inputs.Count(0, 0));
 
   Conversion out;
   SKIFF_ASSIGN_OR_RETURN(out.services, InDependencyOrder(std::move(services)));
   for (auto& [key, object] : context.shared_objects)
     out.shared_objects.push_back(std::move(object));
-  for (const std::string& name : context.project.unset_variables) {
-    out.warnings.push_back(absl::StrCat("the variable ", name, " is not set, and counts as empty"));
-  }
-  out.warnings.insert(out.warnings.end(), findings.warnings.begin(), findings.warnings.end());
+  out.warnings = findings.inputs.warnings();
   return out;
 }
 

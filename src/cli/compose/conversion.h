@@ -16,12 +16,15 @@ namespace skiff::cli::compose {
 
 inline constexpr char kProjectLabel[] = "com.docker.compose.project";
 inline constexpr char kServiceLabel[] = "com.docker.compose.service";
+// On a Secret or ConfigMap: where its content comes from.
+inline constexpr char kSourceAnnotation[] = "skiff.dev/compose-source";
 
 struct Build {
   std::string image;      // The name to give it, in its long form.
   bool may_pull = false;  // The service has `image`, too.
   std::string context;
   std::string dockerfile;
+  std::string dockerfile_text;  // Of `dockerfile_inline`.
   std::string target;
   std::vector<std::string> arguments;  // "NAME=VALUE"
 };
@@ -29,6 +32,7 @@ struct Build {
 struct Dependency {
   std::string service;
   std::string condition;  // service_started, service_healthy or service_completed_successfully.
+  bool restart = false;   // Replacing that service replaces this one.
 };
 
 struct Service {
@@ -44,8 +48,17 @@ struct Conversion {
   std::vector<std::string> warnings;
 };
 
+struct ConvertOptions {
+  std::string name_space;
+  // The objects may go to a cluster that is not Skiff, and that does not seed volumes.
+  bool portable = false;
+};
+
 // kInvalidArgument names the key that is wrong.
-absl::StatusOr<Conversion> ConvertProject(const Project& project, const std::string& name_space);
+absl::StatusOr<Conversion> ConvertProject(const Project& project, const ConvertOptions& options);
+
+// The first `bytes` of the text's SHA-256, in hexadecimal.
+std::string ShortDigest(absl::string_view text, size_t bytes);
 
 // `name` in lower case with dashes for other characters, and beginning with a letter.
 std::string DnsLabelOf(absl::string_view name);

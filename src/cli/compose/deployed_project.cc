@@ -4,11 +4,12 @@
 #include <csignal>
 #include <iostream>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "api/add_ons.h"
 #include "api/time.h"
 #include "base/clock.h"
+#include "base/missing_feature.h"
 #include "base/status.h"
 #include "cli/compose/conversion.h"
 
@@ -50,10 +51,19 @@ const std::string& NameOf(const JsonValue& object) {
 
 const std::string& ServiceOf(const JsonValue& object) { return LabelOf(object, kServiceLabel); }
 
+const JsonValue& AnnotationsOf(const JsonValue& object) {
+  return MemberOf(MemberOf(object, "metadata"), "annotations");
+}
+
+const JsonValue& TemplateOf(const JsonValue& workload) {
+  return MemberOf(MemberOf(workload, "spec"), "template");
+}
+
 ContainerState StateOf(const JsonValue& pod) {
   using Phase = ContainerState::Phase;
   const JsonValue& status = MemberOf(pod, "status");
   if (!MemberOf(pod, "metadata").TextOf("deletionTimestamp").empty()) return {Phase::kStopping};
+  if (status.TextOf("reason") == kHostLimitationReason) return Waiting(status);
   for (const JsonValue& init : MemberOf(status, "initContainerStatuses").items()) {
     const JsonValue& waiting = MemberOf(MemberOf(init, "state"), "waiting");
     if (!waiting.is_null()) return Waiting(waiting);
@@ -65,10 +75,11 @@ ContainerState StateOf(const JsonValue& pod) {
     }
     if (const JsonValue* waiting = state.Find("waiting")) return Waiting(*waiting);
     const JsonValue& spec = MemberOf(MemberOf(pod, "spec"), "containers").items().at(0);
-    const bool checked = spec.Find("readinessProbe") != nullptr;
+    const bool ready = MemberOf(container, "ready").boolean();
+    // Only the node knows whether the image has a health check.
     return {.phase = Phase::kRunning,
-            .has_health_check = checked,
-            .healthy = !checked || MemberOf(container, "ready").boolean()};
+            .has_health_check = spec.Find("readinessProbe") != nullptr || !ready,
+            .healthy = ready};
   }
   if (!status.TextOf("reason").empty()) return Waiting(status);
   for (const JsonValue& condition : MemberOf(status, "conditions").items()) {
@@ -105,14 +116,41 @@ absl::StatusOr<std::string> DeployedProject::PathOf(const std::string& kind,
 
 absl::StatusOr<std::vector<JsonValue>> DeployedProject::List(const std::string& kind,
                                                              const std::string& service) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf(kind));
   std::string selector = absl::StrCat(kProjectLabel, "=", name_);
   if (!service.empty()) absl::StrAppend(&selector, ",", kServiceLabel, "=", service);
+  return Select(kind, selector);
+}
+
+absl::StatusOr<std::vector<JsonValue>> DeployedProject::ListForeignPods() {
+  return Select("Pod", absl::StrCat(kProjectLabel, "!=", name_));
+}
+
+absl::StatusOr<std::vector<JsonValue>> DeployedProject::Select(const std::string& kind,
+                                                               const std::string& selector) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf(kind));
   SKIFF_ASSIGN_OR_RETURN(const JsonValue list,
                          session_.client().GetJson(path + "?labelSelector=" + Escape(selector)));
   std::vector<JsonValue> out = MemberOf(list, "items").items();
   for (JsonValue& object : out) object.Member("kind") = JsonValue::String(kind);
   return out;
+}
+
+absl::Status DeployedProject::AwaitNoPods(absl::FunctionRef<bool(const std::string&)> matches,
+                                          absl::Duration timeout) {
+  return Await(timeout, [&]() -> absl::StatusOr<std::string> {
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> pods, List("Pod"));
+    for (const JsonValue& pod : pods) {
+      if (matches(ServiceOf(pod))) return absl::StrCat("pod ", NameOf(pod), " is still stopping");
+    }
+    return "";
+  });
+}
+
+bool DeployedProject::DisablesNetworkPolicy() {
+  const auto range =
+      session_.client().GetJson("/apis/networking.k8s.io/v1/servicecidrs/kubernetes");
+  return range.ok() && api::AddOns::Decode(AnnotationsOf(*range).TextOf(api::kAddOnsAnnotation))
+                           .IsDisabled(api::AddOn::kNetworkPolicy);
 }
 
 absl::Status DeployedProject::CreateNamespace() {
@@ -163,10 +201,10 @@ absl::Status DeployedProject::Await(absl::Duration timeout,
   }
 }
 
-absl::Status DeployedProject::PrintNewLogs(const std::vector<std::string>& services, int64_t tail) {
+absl::Status DeployedProject::PrintNewLogs(const std::set<std::string>& services, int64_t tail) {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> pods, List("Pod"));
   for (const JsonValue& pod : pods) {
-    if (!services.empty() && !absl::c_linear_search(services, ServiceOf(pod))) continue;
+    if (!services.contains(ServiceOf(pod))) continue;
     SKIFF_ASSIGN_OR_RETURN(std::string path, PathOf("Pod", NameOf(pod)));
     absl::StrAppend(&path, "/log?timestamps=true&container=", ServiceOf(pod));
     LogPosition& position = logs_[NameOf(pod)];

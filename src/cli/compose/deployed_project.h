@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,13 @@ class DeployedProject {
   // The project's objects of one kind, of one service unless that is empty. Each has its `kind`.
   absl::StatusOr<std::vector<api::JsonValue>> List(const std::string& kind,
                                                    const std::string& service = "");
+  // The pods of the namespace that are not the project's.
+  absl::StatusOr<std::vector<api::JsonValue>> ListForeignPods();
+  // Waits until the services that `matches` have no pods.
+  absl::Status AwaitNoPods(absl::FunctionRef<bool(const std::string& service)> matches,
+                           absl::Duration timeout);
+  // Whether the cluster runs with `--disable network-policy`. False if the user may not know.
+  bool DisablesNetworkPolicy();
   absl::Status CreateNamespace();
   // Server-side apply. kAlreadyExists: an object of that name is not the project's.
   absl::Status Apply(const api::JsonValue& object);
@@ -39,7 +47,7 @@ class DeployedProject {
                             absl::FunctionRef<absl::StatusOr<std::string>()> obstacle);
 
   // Prints the log lines that earlier calls have not, each after its service's name.
-  absl::Status PrintNewLogs(const std::vector<std::string>& services, int64_t tail);
+  absl::Status PrintNewLogs(const std::set<std::string>& services, int64_t tail);
 
  private:
   struct LogPosition {
@@ -49,6 +57,8 @@ class DeployedProject {
   DeployedProject(Session session, std::string name, std::string name_space)
       : session_(std::move(session)), name_(std::move(name)), name_space_(std::move(name_space)) {}
   absl::StatusOr<std::string> PathOf(const std::string& kind, const std::string& name = "");
+  absl::StatusOr<std::vector<api::JsonValue>> Select(const std::string& kind,
+                                                     const std::string& selector);
 
   Session session_;
   std::string name_;
@@ -58,6 +68,9 @@ class DeployedProject {
 
 const std::string& NameOf(const api::JsonValue& object);
 const std::string& ServiceOf(const api::JsonValue& object);
+const api::JsonValue& AnnotationsOf(const api::JsonValue& object);
+// Null unless the object is a workload.
+const api::JsonValue& TemplateOf(const api::JsonValue& workload);
 
 // The state of the container of a service's pod.
 struct ContainerState {

@@ -3,7 +3,6 @@
 #include <cmath>
 #include <limits>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -14,12 +13,26 @@
 namespace skiff::cli::compose {
 
 Field Field::Child(const api::JsonValue* value, const std::string& key) const {
-  return {value, key, path_.empty() ? key : absl::StrCat(path_, ".", key), findings_};
+  constexpr size_t kMaxShownKey = 100;
+  return {value, key, absl::StrCat(path_, path_.empty() ? "" : ".", key.substr(0, kMaxShownKey)),
+          findings_};
+}
+
+const api::JsonValue* Field::Find(const std::string& key) const {
+  constexpr size_t kSmall = 32;
+  if (!is_mapping()) return nullptr;
+  if (value_->entries().size() <= kSmall) return value_->Find(key);
+  auto& index = findings_->indexes[value_];
+  if (index.empty()) {
+    for (const auto& [name, member] : value_->entries()) index.emplace(name, &member);
+  }
+  const auto found = index.find(key);
+  return found == index.end() ? nullptr : found->second;
 }
 
 Field Field::operator[](const std::string& key) const {
   if (*this && !is_mapping()) Fail("expected a mapping");
-  const api::JsonValue* member = is_mapping() ? value_->Find(key) : nullptr;
+  const api::JsonValue* member = Find(key);
   findings_->read.insert(member);
   return Child(member, key);
 }
@@ -28,14 +41,19 @@ std::vector<Field> Field::Entries() const {
   std::vector<Field> out;
   if (*this && !is_mapping()) Fail("expected a mapping, or a list of texts");
   if (!is_mapping()) return out;
-  for (const auto& [key, value] : value_->entries()) out.push_back((*this)[key]);
+  for (const auto& [key, value] : value_->entries()) {
+    findings_->read.insert(&value);
+    out.push_back(Child(&value, key));
+  }
   return out;
 }
 
 std::vector<Field> Field::Unread() const {
-  const std::set<const api::JsonValue*> read = findings_->read;
-  std::vector<Field> out = Entries();
-  std::erase_if(out, [&read](const Field& entry) { return read.contains(entry.value_); });
+  std::vector<Field> out;
+  if (!is_mapping()) return Entries();
+  for (const auto& [key, value] : value_->entries()) {
+    if (findings_->read.insert(&value).second) out.push_back(Child(&value, key));
+  }
   return out;
 }
 
@@ -81,8 +99,8 @@ std::optional<int64_t> Field::Scaled(absl::string_view number, double factor,
   return std::nullopt;
 }
 
-std::optional<int64_t> Field::Bytes() const {
-  const std::string text = absl::AsciiStrToLower(Text());
+std::optional<int64_t> Field::BytesOf(absl::string_view part) const {
+  const std::string text = absl::AsciiStrToLower(part);
   absl::string_view number = absl::StripSuffix(absl::StripSuffix(text, "b"), "i");
   const size_t unit = number.empty() ? 0 : absl::string_view("kmgt").find(number.back()) + 1;
   if (unit > 0) number.remove_suffix(1);
@@ -109,18 +127,32 @@ std::vector<std::string> Field::Words() const {
     for (const Field& item : Items()) out.push_back(item.Text());
     return out;
   }
-  const absl::StatusOr<std::vector<std::string>> words = SplitWords(Text());
-  if (!words.ok()) Fail(words.status().message());
-  return words.value_or(out);
+  absl::StatusOr<CommandLine> line = SplitWords(Text());
+  if (!line.ok()) Fail(line.status().message());
+  if (!line.ok() || !Spend(line->words.size(), 0)) return out;
+  if (!line->dropped.empty()) {
+    Note(absl::StrCat("no shell runs this line, so it ends before \"", line->dropped,
+                      "\"; use sh -c, or put that in quotes"));
+  }
+  return std::move(line->words);
 }
 
 void Field::Fail(absl::string_view problem) const {
-  findings_->error.Update(absl::InvalidArgumentError(absl::StrCat(path_, ": ", problem)));
+  if (!findings_->error.ok()) return;
+  findings_->error =
+      absl::InvalidArgumentError(absl::StrCat(path_, path_.empty() ? "" : ": ", problem));
+}
+
+bool Field::Spend(size_t values, size_t bytes) const {
+  if (!findings_->error.ok()) return false;
+  if (const absl::Status counted = findings_->inputs.Count(values, bytes); !counted.ok()) {
+    Fail(counted.message());
+  }
+  return findings_->error.ok();
 }
 
 void Field::Note(absl::string_view problem) const {
-  const std::string text = absl::StrCat(path_, ": ", problem);
-  if (!absl::c_linear_search(findings_->warnings, text)) findings_->warnings.push_back(text);
+  findings_->inputs.Warn(absl::StrCat(path_, ": ", problem));
 }
 
 void Field::Warn(absl::string_view problem) const {

@@ -5,22 +5,28 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "api/json_value.h"
+#include "cli/compose/inputs.h"
 
 namespace skiff::cli::compose {
 
 struct Findings {
+  Inputs inputs;       // Has the warnings.
   absl::Status error;  // The first.
-  std::vector<std::string> warnings;
-  std::set<const api::JsonValue*> read;
-  std::set<const api::JsonValue*> skipped;
+  absl::flat_hash_set<const api::JsonValue*> read;
+  absl::flat_hash_set<const api::JsonValue*> skipped;
+  // The members of large mappings.
+  std::map<const api::JsonValue*, absl::flat_hash_map<absl::string_view, const api::JsonValue*>>
+      indexes;
 };
 
 class Field {
@@ -29,13 +35,15 @@ class Field {
   Field(const api::JsonValue& document, Findings* findings) : Field(&document, "", "", findings) {}
 
   const std::string& key() const { return key_; }
+  // Only for a key that is present.
+  const api::JsonValue& value() const { return *value_; }
   explicit operator bool() const { return value_ != nullptr && !value_->is_null(); }
   bool is_text() const { return *this && value_->is_string(); }
   bool is_mapping() const { return *this && value_->is_object(); }
 
   Field operator[](const std::string& key) const;
   // Whether a mapping has the key, possibly with a null value.
-  bool Has(const std::string& key) const { return *this && value_->Find(key) != nullptr; }
+  bool Has(const std::string& key) const { return Find(key) != nullptr; }
   std::vector<Field> Entries() const;
   // The entries that had not been read before.
   std::vector<Field> Unread() const;
@@ -45,12 +53,16 @@ class Field {
   std::string Text(const std::string& otherwise = "") const;
   bool Bool(bool otherwise = false) const;
   std::optional<int32_t> Count() const;
-  std::optional<int64_t> Bytes() const;    // "512m", "1.5G"
+  std::optional<int64_t> Bytes() const { return BytesOf(Text()); }  // "512m", "1.5G"
+  std::optional<int64_t> BytesOf(absl::string_view part) const;
   std::optional<int64_t> Millis() const;   // Of a decimal number: "0.5" gives 500.
   std::optional<int32_t> Seconds() const;  // Of a duration such as "1m30s", rounded up.
   std::vector<std::string> Words() const;  // A list, or a command line.
 
   void Fail(absl::string_view problem) const;
+  // Counts what this field expands to towards the project's limits. Returns false, so that the
+  // caller stops, once they are passed or any field has failed.
+  bool Spend(size_t values, size_t bytes) const;
   void Note(absl::string_view problem) const;  // A warning.
   void Warn(absl::string_view problem) const;  // A warning that covers the keys below.
   // The keys below get no warning.
@@ -61,6 +73,7 @@ class Field {
  private:
   Field(const api::JsonValue* value, std::string key, std::string path, Findings* findings)
       : value_(value), key_(std::move(key)), path_(std::move(path)), findings_(findings) {}
+  const api::JsonValue* Find(const std::string& key) const;
   Field Child(const api::JsonValue* value, const std::string& key) const;
   std::optional<int64_t> Scaled(absl::string_view number, double factor, const char* wanted) const;
 

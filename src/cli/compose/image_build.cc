@@ -12,6 +12,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/replace_file.h"
 #include "base/status.h"
 #include "cli/running_cluster.h"
 #include "cluster/nodes/images.h"
@@ -46,7 +47,13 @@ absl::Status RunBuilder(std::vector<std::string> words) {
 absl::Status BuildArchive(const std::string& builder, const Build& build,
                           const std::string& archive) {
   std::vector<std::string> words = {builder, "build", "--tag", build.image};
-  if (!build.dockerfile.empty()) words.insert(words.end(), {"--file", build.dockerfile});
+  if (!build.dockerfile_text.empty()) {
+    const std::string path = archive + ".Dockerfile";
+    SKIFF_RETURN_IF_ERROR(ReplacePrivateFile(path, build.dockerfile_text));
+    words.insert(words.end(), {"--file", path});
+  } else if (!build.dockerfile.empty()) {
+    words.insert(words.end(), {"--file", build.dockerfile});
+  }
   if (!build.target.empty()) words.insert(words.end(), {"--target", build.target});
   for (const std::string& pair : build.arguments) words.insert(words.end(), {"--build-arg", pair});
   words.push_back(build.context);

@@ -1,22 +1,22 @@
 // The volumes, tmpfs mounts, secrets and configs of a Compose service.
-#include <openssl/sha.h>
-
-#include <algorithm>
+#include <climits>
 #include <filesystem>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "api/container_annotations.h"
 #include "api/quantity.h"
-#include "base/read_file.h"
+#include "cli/compose/long_forms.h"
 #include "cli/compose/parts.h"
 
 namespace skiff::cli::compose {
 namespace {
 
 constexpr int64_t kClaimBytes = int64_t{1} << 30;
+constexpr size_t kFileDigestBytes = 16;
 constexpr char kFileKey[] = "content";
 constexpr char kCopyMount[] = "/skiff-volume";
 // As Docker does for a new volume, this copies the image's directory $0 into it.
@@ -37,89 +37,163 @@ api::QuantityProto BytesQuantity(int64_t bytes) {
 }
 
 Mount ParseMount(const Field& item) {
-  Mount out{item};
-  if (item.is_mapping()) {
-    out = {item,
-           item["type"].Text("volume"),
-           item["source"].Text(),
-           item["target"].Text(),
-           item["read_only"].Bool(),
-           item["tmpfs"]["size"].Bytes()};
-    return out;
-  }
-  const std::vector<std::string> parts = absl::StrSplit(item.Text(), ':');
-  if (parts.size() > 3) item.Fail("expected [SOURCE:]TARGET[:MODE]");
-  out.source = parts.size() > 1 ? parts[0] : "";
-  out.target = parts[parts.size() > 1 ? 1 : 0];
-  out.type = out.source.find_first_of("./~") == 0 ? "bind" : "volume";
-  const std::string modes = parts.size() > 2 ? parts[2] : "rw";
-  for (const absl::string_view mode : absl::StrSplit(modes, ',')) {
-    out.read_only = out.read_only || mode == "ro";
-    if (mode != "ro" && mode != "rw") item.Warn(absl::StrCat("the mode ", mode, " is ignored"));
+  return {item,
+          item["type"].Text("volume"),
+          item["source"].Text(),
+          item["target"].Text(),
+          item["read_only"].Bool(),
+          item["tmpfs"]["size"].Bytes()};
+}
+
+// Of "PATH[:OPTION,...]".
+Mount ParseTmpfs(const Field& item) {
+  const std::pair<std::string, std::string> parts =
+      absl::StrSplit(item.Text(), absl::MaxSplits(':', 1));
+  Mount out{item, "tmpfs", "", parts.first};
+  for (absl::string_view option : absl::StrSplit(parts.second, ',', absl::SkipEmpty())) {
+    if (absl::ConsumePrefix(&option, "size=")) {
+      out.size = item.BytesOf(option);
+    } else if (option == "ro" || option == "rw") {
+      out.read_only = option == "ro";
+    } else if (option != "exec" && option != "mode=1777" && item.Spend(1, 0)) {
+      item.Warn(absl::StrCat("the option ", option, " is ignored"));
+    }
   }
   return out;
 }
 
-// By target; of several for one target, the last.
-std::map<std::string, Mount> MountsOf(const Field& service) {
-  std::vector<Mount> all;
-  for (const Field& item : service["volumes"].Items()) all.push_back(ParseMount(item));
-  for (const Field& item : service["tmpfs"].Items()) {
-    const std::vector<std::string> parts = absl::StrSplit(item.Text(), ':');
-    if (parts.size() > 1) item.Warn("the options after the path are ignored");
-    all.push_back({item, "tmpfs", "", parts[0]});
+// The service's volumes, after those that it takes from others with `volumes_from`.
+void AddVolumesOf(const Field& service, const Context& context, bool read_only, int depth,
+                  std::vector<Mount>* out) {
+  constexpr int kMaxDepth = 20;
+  constexpr size_t kMountCost = 5;
+  for (const Field& from : service["volumes_from"].Items()) {
+    const std::pair<std::string, std::string> parts =
+        absl::StrSplit(from.Text(), absl::MaxSplits(':', 1));
+    const auto other = context.services.find(parts.first);
+    if (depth == kMaxDepth) from.Fail("it leads to a cycle, or through more than 20 services");
+    if (!parts.second.empty() && parts.second != "ro" && parts.second != "rw") {
+      from.Fail("expected SERVICE[:ro]");
+    }
+    if (!from.Spend(kMountCost, from.Text().size()) || other == context.services.end()) return;
+    AddVolumesOf(other->second, context, read_only || parts.second == "ro", depth + 1, out);
   }
+  for (const Field& item : service["volumes"].Items()) {
+    Mount mount = ParseMount(item);
+    if (!item.Spend(kMountCost, mount.source.size() + mount.target.size())) return;
+    if (depth > 0 && mount.type == "tmpfs") continue;
+    if (depth > 0 && mount.source.empty()) item.Fail("volumes_from needs this volume to be named");
+    mount.read_only = mount.read_only || read_only;
+    out->push_back(std::move(mount));
+  }
+}
+
+// By target; of several for one target, the last.
+using Mounts = std::map<std::string, Mount, std::less<>>;
+
+Mounts MountsOf(const Field& service, const Context& context) {
+  std::vector<Mount> all;
+  AddVolumesOf(service, context, /*read_only=*/false, 0, &all);
+  for (const Field& item : service["tmpfs"].Items()) all.push_back(ParseTmpfs(item));
   if (const Field size = service["shm_size"]) {
     all.push_back({size, "tmpfs", "", "/dev/shm", false, size.Bytes()});
   }
-  std::map<std::string, Mount> out;
+  Mounts out;
   for (Mount& mount : all) {
-    if (!absl::StartsWith(mount.target, "/"))
+    if (!absl::StartsWith(mount.target, "/") || mount.target.size() > PATH_MAX) {
       mount.field.Fail("the target must be an absolute path");
+    }
     if (mount.target != "/") mount.target = std::string(absl::StripSuffix(mount.target, "/"));
     out.insert_or_assign(mount.target, mount);
   }
   return out;
 }
 
-// The definition of a volume, secret or config, and the name of its object.
-std::pair<Field, std::string> Definition(const Field& use, const char* section,
-                                         const std::string& name, const Context& context) {
-  const Field all = context.root[section];
-  if (!all.Has(name)) use.Fail(absl::StrCat("\"", name, "\" is not defined under ", section));
-  const std::string wanted = all[name]["name"].Text(name);
-  if (const api::JsonValue* defined = context.project.document.Find(section)) {
-    for (const auto& [key, other] : defined->entries()) {
-      const std::string theirs = other.TextOf("name").empty() ? key : other.TextOf("name");
-      if (theirs == wanted || DnsLabelOf(theirs) != DnsLabelOf(wanted)) continue;
-      use.Fail(absl::StrCat(wanted, " and ", theirs, " both need the name ", DnsLabelOf(wanted)));
+Definition& DefinitionOf(const Field& use, const std::string& section, const std::string& key,
+                         Context* context) {
+  const std::string path = absl::StrCat(section, "/", key);
+  if (const auto known = context->definitions.find(path); known != context->definitions.end()) {
+    return known->second;
+  }
+  const Field all = context->root[section];
+  if (!all.Has(key)) use.Fail(absl::StrCat("\"", key, "\" is not defined under ", section));
+  auto& names = context->wanted_names[section];
+  if (names.empty() && all.is_mapping()) {
+    for (const auto& [other_key, other] : all.value().entries()) {
+      const std::string& name = other.TextOf("name").empty() ? other_key : other.TextOf("name");
+      names[DnsLabelOf(name)].insert(name);
     }
   }
-  return {all[name], DnsLabelOf(wanted)};
+  const std::string wanted = all[key]["name"].Text(key);
+  for (const std::string& theirs : names[DnsLabelOf(wanted)]) {
+    if (theirs == wanted) continue;
+    use.Fail(absl::StrCat(wanted, " and ", theirs, " both need the name ", DnsLabelOf(wanted)));
+    break;
+  }
+  return context->definitions.emplace(path, Definition{all[key], DnsLabelOf(wanted)}).first->second;
 }
 
-std::string ClaimFor(const Mount& mount, Context* context) {
-  const auto [definition, name] = Definition(mount.field, "volumes", mount.source, *context);
-  if (definition["external"].Bool()) return name;
-  if (definition["driver"].Text("local") != "local") {
-    definition["driver"].Warn("the default StorageClass is used instead");
+// The local driver's options are those of mount(8). Returns false if they ask for no such mount.
+bool SetDriverSource(const Field& options, corev1::VolumeSource* source) {
+  if (!options.is_mapping()) return false;
+  const std::string device = options["device"].Text();
+  const std::string type = options["type"].Text();
+  const std::string flags = options["o"].Text();
+  if (!options.Spend(0, device.size() + 32 * flags.size())) return false;
+  std::string server;
+  std::vector<absl::string_view> others;
+  bool bind = false;
+  for (absl::string_view flag : absl::StrSplit(flags, ',', absl::SkipEmpty())) {
+    if (flag == "ro") options["o"].Fail("mount the volume with :ro instead");
+    bind = bind || flag == "bind" || flag == "rbind";
+    if (absl::ConsumePrefix(&flag, "addr=")) {
+      server = std::string(flag);
+    } else if (flag != "bind" && flag != "rbind" && flag != "rw") {
+      others.push_back(flag);
+    }
   }
+  if (bind) {
+    source->mutable_host_path()->set_path(device);
+    source->mutable_host_path()->set_type("Directory");
+  } else if (absl::StartsWith(type, "nfs") && absl::StrContains(device, ':')) {
+    source->mutable_nfs()->set_server(server.empty() ? device.substr(0, device.find(':')) : server);
+    source->mutable_nfs()->set_path(device.substr(device.find(':') + 1));
+  } else {
+    options.Warn(
+        "only bind and nfs mounts are supported; the default StorageClass is used instead");
+    return false;
+  }
+  if (!others.empty()) options["o"].Warn(absl::StrJoin(others, ",") + " is ignored");
+  return true;
+}
+
+void SetNamedVolume(const Mount& mount, Context* context, corev1::VolumeSource* source) {
+  const Definition& volume = DefinitionOf(mount.field, "volumes", mount.source, context);
+  const bool external = volume.field["external"].Bool();
+  if (!external && volume.field["driver"].Text("local") != "local") {
+    volume.field["driver"].Warn("the default StorageClass is used instead");
+  } else if (!external && SetDriverSource(volume.field["driver_opts"], source)) {
+    return;
+  }
+  source->mutable_persistent_volume_claim()->set_claim_name(volume.name);
+  const std::string key = "PersistentVolumeClaim/" + volume.name;
+  if (external || context->shared_objects.contains(key)) return;
   corev1::PersistentVolumeClaim claim;
   claim.mutable_spec()->add_access_modes("ReadWriteOnce");
   (*claim.mutable_spec()->mutable_resources()->mutable_requests())["storage"] =
       BytesQuantity(kClaimBytes);
-  context->shared_objects["PersistentVolumeClaim/" + name] = context->Manifest(name, "", &claim);
-  return name;
+  context->shared_objects[key] = context->Manifest(volume.name, "", &claim);
 }
 
 void SetVolumeSource(const Mount& mount, Context* context, corev1::VolumeSource* source) {
   if (mount.type == "bind") {
-    const std::string path = context->HostPath(mount.source);
-    source->mutable_host_path()->set_path(path);
+    if (mount.source.empty()) mount.field.Fail("a bind mount needs a source");
+    source->mutable_host_path()->set_path(mount.source);
+    const bool creates = mount.field["bind"]["create_host_path"].Bool();
     std::error_code error;
-    if (std::filesystem::exists(path, error)) return;
-    if (mount.field.is_mapping() && !mount.field["bind"]["create_host_path"].Bool()) {
-      return mount.field.Warn(absl::StrCat(path, " does not exist on this machine"));
+    if (std::filesystem::exists(mount.source, error)) return;
+    if (!creates) {
+      return mount.field.Note(absl::StrCat(mount.source, " does not exist on this machine"));
     }
     source->mutable_host_path()->set_type("DirectoryOrCreate");
   } else if (mount.type == "tmpfs") {
@@ -130,8 +204,31 @@ void SetVolumeSource(const Mount& mount, Context* context, corev1::VolumeSource*
   } else if (mount.source.empty()) {
     source->mutable_empty_dir();
   } else {
-    source->mutable_persistent_volume_claim()->set_claim_name(ClaimFor(mount, context));
+    SetNamedVolume(mount, context, source);
   }
+}
+
+void SetMountOptions(const Field& item, corev1::VolumeMount* mount) {
+  if (!item.is_mapping()) return;
+  item["consistency"].Skip();      // It has an effect only on macOS.
+  item["bind"]["selinux"].Skip();  // Containers have no SELinux label.
+  if (const Field path = item["volume"]["subpath"]; path && path.Spend(0, path.Text().size())) {
+    mount->set_sub_path(path.Text());
+  }
+  const Field propagation = item["bind"]["propagation"];
+  if (absl::EndsWith(propagation.Text(), "shared")) {
+    propagation.Warn("the container's own mounts do not reach the host");
+  }
+  if (propagation && !absl::EndsWith(propagation.Text(), "private")) {
+    mount->set_mount_propagation("HostToContainer");
+  }
+}
+
+bool IsNested(absl::string_view target, const Mounts& mounts) {
+  for (size_t slash = 0; (slash = target.find('/', slash + 1)) != absl::string_view::npos;) {
+    if (mounts.contains(target.substr(0, slash))) return true;
+  }
+  return false;
 }
 
 // Mounts a new volume in the container. Returns the volume's source.
@@ -145,7 +242,7 @@ corev1::VolumeSource* AddVolume(const std::string& target, bool read_only, corev
   return volume->mutable_volume_source();
 }
 
-// Fills the volume that was added last.
+// Fills the volume that was added last, where the node does not. It needs a shell in the image.
 void AddCopyFromImage(const std::string& target, corev1::PodSpec* spec) {
   const std::string& volume = spec->volumes().rbegin()->name();
   corev1::Container* copy = spec->add_init_containers();
@@ -159,42 +256,49 @@ void AddCopyFromImage(const std::string& target, corev1::PodSpec* spec) {
   mount->set_mount_path(kCopyMount);
 }
 
-std::string ContentOf(const Field& definition, const Context& context) {
-  if (definition["content"]) return definition["content"].Text();
+struct FileContent {
+  std::string source;
+  std::string bytes;
+};
+
+FileContent ContentOf(const Field& definition, const Context& context) {
+  if (definition["content"]) return {context.project.first_file, definition["content"].Text()};
   if (const Field name = definition["environment"]) {
-    const auto found = context.project.variables.find(name.Text());
-    if (found != context.project.variables.end()) return found->second;
-    name.Fail(absl::StrCat("the variable ", name.Text(), " is not set"));
-    return "";
+    if (!definition[kInheritedContentKey]) {
+      name.Fail(absl::StrCat("the variable ", name.Text(), " is not set"));
+    }
+    return {"$" + name.Text(), definition[kInheritedContentKey].Text()};
   }
   if (!definition["file"]) definition.Fail("it needs file, environment, content or external");
-  const auto content = ReadFileContents(context.HostPath(definition["file"].Text()));
+  if (!definition.Spend(0, 0)) return {};
+  const auto content = context.inputs.Read(definition["file"].Text());
   if (!content.ok()) definition["file"].Fail(content.status().message());
-  return content.value_or("");
+  return {definition["file"].Text(), content.value_or("")};
 }
 
-// Returns the name of the Secret or ConfigMap, and appends its content to `contents`.
+// Returns the name of the Secret or ConfigMap, and appends a digest of its content to `digests`.
 std::string FileObjectFor(const Field& use, const std::string& source, bool secret,
-                          Context* context, std::string* contents) {
-  const auto [definition, name] = Definition(use, secret ? "secrets" : "configs", source, *context);
-  if (definition["external"].Bool()) return name;
-  const std::string content = ContentOf(definition, *context);
-  absl::StrAppend(contents, content.size(), ":", content);
-  if (secret) {
-    corev1::Secret object;
-    (*object.mutable_data())[kFileKey] = content;
-    context->shared_objects["Secret/" + name] = context->Manifest(name, "", &object);
-  } else {
-    corev1::ConfigMap object;
-    (*object.mutable_binary_data())[kFileKey] = content;
-    context->shared_objects["ConfigMap/" + name] = context->Manifest(name, "", &object);
+                          Context* context, std::string* digests) {
+  Definition& file = DefinitionOf(use, secret ? "secrets" : "configs", source, context);
+  if (file.field["external"].Bool()) return file.name;
+  if (file.digest.empty()) {
+    const FileContent content = ContentOf(file.field, *context);
+    file.digest = ShortDigest(content.bytes, kFileDigestBytes);
+    const auto add = [&](const char* kind, auto object, auto data) {
+      (*(object.*data)())[kFileKey] = content.bytes;
+      (*object.mutable_metadata()->mutable_annotations())[kSourceAnnotation] = content.source;
+      context->shared_objects[kind + file.name] = context->Manifest(file.name, "", &object);
+    };
+    if (secret) add("Secret/", corev1::Secret(), &corev1::Secret::mutable_data);
+    if (!secret) add("ConfigMap/", corev1::ConfigMap(), &corev1::ConfigMap::mutable_binary_data);
   }
-  return name;
+  digests->append(file.digest);
+  return file.name;
 }
 
 int32_t FileModeOf(const Field& use) {
   constexpr int32_t kReadableByAll = 0444;
-  if (!use.is_mapping() || !use["mode"]) return kReadableByAll;
+  if (!use["mode"]) return kReadableByAll;
   const std::string text(absl::StripPrefix(use["mode"].Text(), "0o"));
   if (!text.empty() && text.size() <= 4 &&
       text.find_first_not_of("01234567") == std::string::npos) {
@@ -205,11 +309,11 @@ int32_t FileModeOf(const Field& use) {
 }
 
 void AddFile(const Field& use, bool secret, Context* context, corev1::PodSpec* spec,
-             std::string* contents) {
-  const std::string source = (use.is_mapping() ? use["source"] : use).Text();
-  std::string target = use.is_mapping() ? use["target"].Text(source) : source;
+             std::string* digests) {
+  const std::string source = use["source"].Text();
+  std::string target = use["target"].Text(source);
   if (!absl::StartsWith(target, "/")) target.insert(0, secret ? "/run/secrets/" : "/");
-  const std::string name = FileObjectFor(use, source, secret, context, contents);
+  const std::string name = FileObjectFor(use, source, secret, context, digests);
   corev1::VolumeSource* volume = AddVolume(target, /*read_only=*/true, spec);
   spec->mutable_containers(0)->mutable_volume_mounts()->rbegin()->set_sub_path(kFileKey);
   if (secret) {
@@ -225,28 +329,28 @@ void AddFile(const Field& use, bool secret, Context* context, corev1::PodSpec* s
 
 void ConvertMounts(const Field& service, Context* context, corev1::PodTemplateSpec* pod) {
   corev1::PodSpec* spec = pod->mutable_spec();
-  const std::map<std::string, Mount> mounts = MountsOf(service);
-  for (const auto& entry : mounts) {
-    const Mount& mount = entry.second;
-    SetVolumeSource(mount, context, AddVolume(mount.target, mount.read_only, spec));
-    // The copy needs a shell in the image, so it is made only where it is the volume's purpose.
-    const bool nested = std::any_of(mounts.begin(), mounts.end(), [&mount](const auto& outer) {
-      return absl::StartsWith(mount.target, outer.first + "/");
-    });
+  const Mounts mounts = MountsOf(service, *context);
+  std::vector<std::string> seeded;
+  for (const auto& [target, mount] : mounts) {
+    if (!mount.field.Spend(1, 0)) return;
+    corev1::VolumeSource* source = AddVolume(target, mount.read_only, spec);
+    corev1::VolumeMount& added = *spec->mutable_containers(0)->mutable_volume_mounts()->rbegin();
+    SetVolumeSource(mount, context, source);
+    SetMountOptions(mount.field, &added);
     const bool no_copy = mount.field.is_mapping() && mount.field["volume"]["nocopy"].Bool();
-    if (mount.type == "volume" && !no_copy && (mount.source.empty() || nested)) {
-      AddCopyFromImage(mount.target, spec);
+    if (mount.type != "volume" || no_copy || added.has_sub_path()) continue;
+    if (!source->has_empty_dir() && !source->has_persistent_volume_claim()) continue;
+    seeded.push_back(added.name());
+    if (context->options.portable && (mount.source.empty() || IsNested(target, mounts))) {
+      AddCopyFromImage(target, spec);
     }
   }
-  std::string contents;
-  for (const Field& use : service["secrets"].Items()) AddFile(use, true, context, spec, &contents);
-  for (const Field& use : service["configs"].Items()) AddFile(use, false, context, spec, &contents);
-  if (contents.empty()) return;
+  if (!seeded.empty()) SetAnnotation(api::kSeedVolumesAnnotation, absl::StrJoin(seeded, ","), pod);
+  std::string digests;
+  for (const Field& use : service["secrets"].Items()) AddFile(use, true, context, spec, &digests);
+  for (const Field& use : service["configs"].Items()) AddFile(use, false, context, spec, &digests);
   // A changed file must replace the pods. Little of the digest is kept, since it is of secrets.
-  unsigned char digest[SHA256_DIGEST_LENGTH];
-  SHA256(reinterpret_cast<const unsigned char*>(contents.data()), contents.size(), digest);
-  (*pod->mutable_metadata()->mutable_annotations())["skiff.dev/compose-files"] =
-      absl::BytesToHexString({reinterpret_cast<const char*>(digest), 3});
+  if (!digests.empty()) SetAnnotation("skiff.dev/compose-files", ShortDigest(digests, 3), pod);
 }
 
 }  // namespace skiff::cli::compose

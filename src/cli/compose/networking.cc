@@ -1,19 +1,23 @@
 // The ports, DNS names and networks of a Compose service.
 #include <set>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "api/container_annotations.h"
 #include "api/int_or_string.h"
+#include "cli/compose/networks.h"
 #include "cli/compose/parts.h"
-#include "k8s.io/api/networking/v1/generated.pb.h"
 
 namespace skiff::cli::compose {
 namespace {
+
+constexpr char kNetworkModeKey[] = "skiff.dev/network";
+constexpr char kStrictKey[] = "skiff.dev/strict";
 
 struct Port {
   std::string protocol;
@@ -32,6 +36,8 @@ std::vector<int> PortRange(const Field& field, const std::string& text) {
   std::vector<int> out;
   if (absl::SimpleAtoi(ends.front(), &first) && absl::SimpleAtoi(ends.back(), &last) &&
       first <= last && last <= kLastPort) {
+    constexpr size_t kPortCost = 2;
+    if (!field.Spend(kPortCost * static_cast<size_t>(last - first + 1), 0)) return out;
     for (int port = first; port <= last; ++port) out.push_back(port);
   } else if (!text.empty()) {
     field.Fail(absl::StrCat("\"", text, "\" is not a port or a range of ports"));
@@ -61,6 +67,7 @@ void AddPorts(const Field& item, std::set<Port>* ports) {
   if (targets.size() > 1 && !published.empty() && published.size() != targets.size()) {
     return item.Fail("the two ranges differ in size");
   }
+  if (host_ip.size() > 64) return item.Fail("the host's address is not valid");
   if (absl::StrContains(host_ip, ':')) return item.Warn("IPv6 is not supported; it is ignored");
   for (size_t i = 0; i < targets.size(); ++i) {
     ports->insert({protocol, targets[i], published.empty() ? 0 : published[i],
@@ -77,12 +84,17 @@ corev1::Service ServiceFor(const std::string& service, const Context& context) {
 }
 
 // Returns the ports that can be reached from outside.
-std::set<Port> PublishPorts(const Field& service, bool replicated, const Context& context,
-                            corev1::Container* container, std::vector<api::JsonValue>* objects) {
+std::set<Port> PublishPorts(const Field& service, bool replicated, bool internal,
+                            const Context& context, corev1::Container* container,
+                            std::vector<api::JsonValue>* objects) {
   const std::string name = DnsLabelOf(service.key());
   std::set<Port> ports;
   std::set<Port> exposed;
   for (const Field& item : service["ports"].Items()) AddPorts(item, &ports);
+  if (internal && !ports.empty()) {
+    service["ports"].Warn("a service that is only on internal networks publishes no ports");
+    ports.clear();
+  }
   for (const Field& item : service["expose"].Items()) AddPorts(item, &exposed);
   const auto declare = [container](const Port& port) {
     corev1::ContainerPort* out = container->add_ports();
@@ -120,8 +132,7 @@ std::set<Port> PublishPorts(const Field& service, bool replicated, const Context
 }
 
 // A headless Service resolves to the pods themselves, so that every port works.
-void AddNames(const Field& service, const std::vector<Field>& services, const Context& context,
-              std::vector<api::JsonValue>* objects) {
+void AddNames(const Field& service, const Context& context, std::vector<api::JsonValue>* objects) {
   const std::string own = DnsLabelOf(service.key());
   std::set<std::string> names = {own};
   const auto add = [&names](const Field& field, const std::string& name) {
@@ -136,10 +147,12 @@ void AddNames(const Field& service, const std::vector<Field>& services, const Co
   for (const Field& network : service["networks"].Entries()) {
     for (const Field& alias : network["aliases"].Items()) add(alias, alias.Text());
   }
-  for (const Field& other : services) {
-    if (other.key() != service.key()) names.erase(DnsLabelOf(other.key()));
+  for (auto [link, end] = context.links.equal_range(service.key()); link != end; ++link) {
+    add(link->second, link->second.Text().substr(service.key().size() + 1));
   }
   for (const std::string& name : names) {
+    if (name != own && context.service_names.contains(name)) continue;
+    if (!service.Spend(0, 0)) return;
     corev1::Service object = ServiceFor(own, context);
     object.mutable_spec()->set_cluster_ip("None");
     object.mutable_spec()->set_publish_not_ready_addresses(true);
@@ -147,89 +160,88 @@ void AddNames(const Field& service, const std::vector<Field>& services, const Co
   }
 }
 
-std::set<std::string> NetworksOf(const Field& service, const Context& context) {
-  std::set<std::string> out;
-  const Field all = context.root["networks"];
-  for (const Field& network : service["networks"].Entries()) {
-    if (!all.Has(network.key()) && network.key() != "default") {
-      network.Fail("it is not defined under networks");
-    }
-    out.insert(network.key());
-  }
-  if (out.empty()) out.insert("default");
-  for (const std::string& name : out) {
-    const std::string driver = all[name]["driver"].Text("bridge");
-    if (driver != "bridge" && driver != "overlay") all[name]["driver"].Warn("it is ignored");
-  }
-  return out;
-}
-
-// Adds a policy if some service shares no network with this one.
-void IsolateNetworks(const Field& service, const std::vector<Field>& services,
-                     const std::set<Port>& published, const Context& context,
-                     std::vector<api::JsonValue>* objects) {
-  const std::string name = DnsLabelOf(service.key());
-  const std::set<std::string> own = NetworksOf(service, context);
-  networkingv1::NetworkPolicy policy;
-  const auto select = [&context](const std::string& which, metav1::LabelSelector* selector) {
-    for (const auto& [key, value] : context.Labels(which)) {
-      (*selector->mutable_match_labels())[key] = value;
-    }
-  };
-  select(name, policy.mutable_spec()->mutable_pod_selector());
-  networkingv1::NetworkPolicyIngressRule* peers = policy.mutable_spec()->add_ingress();
-  for (const Field& other : services) {
-    const auto is_own = [&own](const std::string& network) { return own.contains(network); };
-    if (absl::c_none_of(NetworksOf(other, context), is_own)) continue;
-    select(DnsLabelOf(other.key()), peers->add_from()->mutable_pod_selector());
-  }
-  if (static_cast<size_t>(peers->from_size()) == services.size()) return;
+// Published ports stay open to all.
+void OpenPorts(const std::set<Port>& published, networkingv1::NetworkPolicy* policy) {
   for (const Port& port : published) {
-    networkingv1::NetworkPolicyPort* open = policy.mutable_spec()->add_ingress()->add_ports();
+    networkingv1::NetworkPolicyPort* open = policy->mutable_spec()->add_ingress()->add_ports();
     open->set_protocol(port.protocol);
     *open->mutable_port() = api::IntValue(port.target);
   }
-  objects->push_back(context.Manifest(name, name, &policy));
 }
 
-void AddExtraHosts(const Field& hosts, corev1::PodSpec* spec) {
-  for (const Field& item : hosts.is_mapping() ? hosts.Entries() : hosts.Items()) {
-    const std::string text = item.key().empty() ? item.Text() : item.key() + "=" + item.Text();
+void AddExtraHosts(const Field& hosts, corev1::PodTemplateSpec* pod) {
+  std::vector<std::string> gateways;
+  for (const Field& item : hosts.Items()) {
     const std::vector<std::string> parts =
-        absl::StrSplit(text, absl::MaxSplits(absl::ByAnyChar("=:"), 1));
+        absl::StrSplit(item.Text(), absl::MaxSplits(absl::ByAnyChar("=:"), 1));
     if (parts.size() != 2) return item.Fail("expected NAME=ADDRESS");
     if (parts[1] == "host-gateway") {
-      item.Warn("host-gateway is not supported; give the host's address");
+      gateways.push_back(parts[0]);
       continue;
     }
-    corev1::HostAlias* alias = spec->add_host_aliases();
+    corev1::HostAlias* alias = pod->mutable_spec()->add_host_aliases();
     alias->add_hostnames(parts[0]);
     alias->set_ip(std::string(absl::StripSuffix(absl::StripPrefix(parts[1], "["), "]")));
+  }
+  if (gateways.empty()) return;
+  SetAnnotation(api::kHostGatewayAnnotation, absl::StrJoin(gateways, ","), pod);
+}
+
+void AddDnsConfig(const Field& service, corev1::PodSpec* spec) {
+  for (const Field& server : service["dns"].Items()) {
+    // Kubernetes allows three, and cluster DNS, which has the names of the services, is the first.
+    if (spec->dns_config().nameservers_size() < 2) {
+      spec->mutable_dns_config()->add_nameservers(server.Text());
+    }
+    service["dns"].Note("the first two servers are asked only when cluster DNS does not answer");
+  }
+  for (const Field& domain : service["dns_search"].Items()) {
+    if (domain.Text() != ".") spec->mutable_dns_config()->add_searches(domain.Text());
+  }
+  for (const Field& item : service["dns_opt"].Items()) {
+    const std::vector<std::string> parts = absl::StrSplit(item.Text(), absl::MaxSplits(':', 1));
+    corev1::PodDNSConfigOption* option = spec->mutable_dns_config()->add_options();
+    option->set_name(parts[0]);
+    if (parts.size() > 1) option->set_value(parts[1]);
   }
 }
 
 }  // namespace
 
-std::vector<api::JsonValue> ConvertNetworking(const Field& service,
-                                              const std::vector<Field>& services, bool replicated,
-                                              const Context& context,
+std::vector<api::JsonValue> ConvertNetworking(const Field& service, bool replicated,
+                                              const Context& context, Networks* networks,
                                               corev1::PodTemplateSpec* pod) {
   std::vector<api::JsonValue> objects;
   corev1::PodSpec* spec = pod->mutable_spec();
-  AddNames(service, services, context, &objects);
-  AddExtraHosts(service["extra_hosts"], spec);
-  const Field mode = service["network_mode"];
-  if (mode.Text() == "host") {
+  const std::string name = DnsLabelOf(service.key());
+  const std::string mode = service["network_mode"].Text();
+  AddExtraHosts(service["extra_hosts"], pod);
+  if (mode != "host" && service["hostname"]) {
+    spec->set_hostname(DnsLabelOf(service["hostname"].Text()));
+  }
+  if (mode == "none") {
+    SetAnnotation(kNetworkModeKey, "none", pod);
+    return objects;
+  }
+  AddNames(service, context, &objects);
+  AddDnsConfig(service, spec);
+  if (mode == "host") {
     spec->set_host_network(true);
     spec->set_dns_policy("ClusterFirstWithHostNet");
     return objects;
   }
-  if (mode.Text("bridge") != "bridge")
-    mode.Warn("only host and bridge are supported; it is ignored");
-  if (service["hostname"]) spec->set_hostname(DnsLabelOf(service["hostname"].Text()));
-  const std::set<Port> published =
-      PublishPorts(service, replicated, context, spec->mutable_containers(0), &objects);
-  IsolateNetworks(service, services, published, context, &objects);
+  if (!mode.empty() && mode != "bridge" && mode != "default") {
+    service["network_mode"].Fail("only none, host and bridge are supported");
+  }
+  SetAnnotation(api::kKeepAddressAnnotation, name, pod);
+  const std::set<Port> published = PublishPorts(service, replicated, networks->IsInternal(service),
+                                                context, spec->mutable_containers(0), &objects);
+  if (std::optional<networkingv1::NetworkPolicy> policy = networks->Join(service, pod)) {
+    OpenPorts(published, &*policy);
+    objects.push_back(context.Manifest(name, name, &*policy));
+    // A node that cannot enforce the policy then rejects the pod.
+    SetAnnotation(kStrictKey, "true", pod);
+  }
   return objects;
 }
 

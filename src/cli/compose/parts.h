@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,14 +12,28 @@
 
 namespace skiff::cli::compose {
 
+// A volume, secret or config that a service uses.
+struct Definition {
+  Field field;
+  std::string name;    // Of its object.
+  std::string digest;  // Of the content of a secret or config, once that has been read.
+};
+
 struct Context {
-  Project project;
-  std::string name_space;
+  const Project& project;
+  const ConvertOptions& options;
   Field root;
+  Inputs& inputs;
+  std::map<std::string, Field> services;  // Those that are enabled, by their keys.
+  std::set<std::string> service_names;    // The names of their objects.
+  std::set<std::string> awaited;          // The keys of those that must complete.
+  // The items of `links` that give a service another name, by that service's key.
+  std::multimap<std::string, Field> links;
+  std::map<std::string, Definition> definitions;  // By "SECTION/KEY".
+  // The names that map to each object name, by section.
+  std::map<std::string, std::map<std::string, std::set<std::string>>> wanted_names;
   std::map<std::string, api::JsonValue> shared_objects;  // By "KIND/NAME".
 
-  // A path of the host: relative to the project's directory, or to the home directory with "~".
-  std::string HostPath(const std::string& path) const;
   // The labels of the project and, unless it is empty, of the service.
   std::map<std::string, std::string> Labels(const std::string& service) const;
   // Sets the object's name, namespace and labels, and returns its manifest.
@@ -26,14 +41,25 @@ struct Context {
                           google::protobuf::Message* object) const;
 };
 
-// container.cc: the image, command, environment, health check, resources and privileges.
+inline void SetAnnotation(const char* key, const std::string& value, corev1::PodTemplateSpec* pod) {
+  (*pod->mutable_metadata()->mutable_annotations())[key] = value;
+}
+
+// Whether the text is valid as the name of a label or annotation, without a prefix.
+bool IsLabelName(absl::string_view name);
+
+class Networks;
+
+// container.cc: the image, command, environment, health check, hooks and resources.
 void ConvertContainer(const Field& service, Context* context, corev1::PodTemplateSpec* pod);
+// privileges.cc: the user, capabilities, namespaces and security options.
+void ConvertPrivileges(const Field& service, corev1::PodTemplateSpec* pod);
 // mounts.cc: volumes, tmpfs, secrets and configs. The pod has its container.
 void ConvertMounts(const Field& service, Context* context, corev1::PodTemplateSpec* pod);
-// networking.cc: ports, DNS names and networks. `services` are all that are enabled. A service with
-// `replicated` pods cannot use host ports. Returns the Services and the NetworkPolicy.
-std::vector<api::JsonValue> ConvertNetworking(const Field& service,
-                                              const std::vector<Field>& services, bool replicated,
-                                              const Context& context, corev1::PodTemplateSpec* pod);
+// networking.cc: ports, DNS and networks. A service with `replicated` pods cannot use host ports.
+// Returns the Services and the NetworkPolicy.
+std::vector<api::JsonValue> ConvertNetworking(const Field& service, bool replicated,
+                                              const Context& context, Networks* networks,
+                                              corev1::PodTemplateSpec* pod);
 
 }  // namespace skiff::cli::compose

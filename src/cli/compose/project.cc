@@ -1,249 +1,189 @@
 #include "cli/compose/project.h"
 
 #include <unistd.h>
-#include <yaml.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "base/read_file.h"
 #include "base/status.h"
+#include "cli/compose/loader.h"
+#include "cli/compose/long_forms.h"
 
 namespace skiff::cli::compose {
 namespace {
 
-using api::JsonValue;
 namespace fs = std::filesystem;
 
-constexpr int kMaxNodes = 200'000;  // After aliases are expanded.
-
-// Compose files are YAML 1.2, so the API's reader, in which `no` is false, does not fit.
-class YamlConverter {
- public:
-  explicit YamlConverter(yaml_document_t* document) : document_(document) {}
-
-  absl::StatusOr<JsonValue> Convert(int index, int depth) {
-    const yaml_node_t& node = *yaml_document_get_node(document_, index);
-    if (++nodes_ > kMaxNodes || depth > api::kMaxNesting) {
-      return absl::InvalidArgumentError("its aliases expand without end, or to too much");
-    }
-    const absl::string_view tag = reinterpret_cast<const char*>(node.tag);
-    if (absl::StartsWith(tag, "!")) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("line ", node.start_mark.line + 1, ": the tag ", tag, " is not supported"));
-    }
-    if (node.type == YAML_MAPPING_NODE) return ConvertMapping(node, depth);
-    if (node.type == YAML_SEQUENCE_NODE) {
-      JsonValue out = JsonValue::Array();
-      for (const auto* at = node.data.sequence.items.start; at != node.data.sequence.items.top;) {
-        SKIFF_ASSIGN_OR_RETURN(out.items().emplace_back(), Convert(*at++, depth + 1));
-      }
-      return out;
-    }
-    const absl::string_view text(reinterpret_cast<const char*>(node.data.scalar.value),
-                                 node.data.scalar.length);
-    const bool null = text.empty() || text == "~" || absl::EqualsIgnoreCase(text, "null");
-    if (null && node.data.scalar.style == YAML_PLAIN_SCALAR_STYLE) return JsonValue();
-    return JsonValue::String(text);
-  }
-
- private:
-  absl::StatusOr<JsonValue> ConvertMapping(const yaml_node_t& node, int depth) {
-    JsonValue out = JsonValue::Object();
-    std::vector<JsonValue> merged;
-    for (const auto* at = node.data.mapping.pairs.start; at != node.data.mapping.pairs.top; ++at) {
-      SKIFF_ASSIGN_OR_RETURN(const JsonValue key, Convert(at->key, depth + 1));
-      SKIFF_ASSIGN_OR_RETURN(JsonValue value, Convert(at->value, depth + 1));
-      if (out.Find(key.text()) != nullptr) {
-        const size_t line = yaml_document_get_node(document_, at->key)->start_mark.line + 1;
-        return absl::InvalidArgumentError(
-            absl::StrCat("line ", line, ": the key \"", key.text(), "\" is repeated"));
-      }
-      if (key.text() != "<<") {
-        out.entries().emplace_back(key.text(), std::move(value));
-      } else if (value.is_array()) {
-        merged.insert(merged.end(), value.items().begin(), value.items().end());
-      } else {
-        merged.push_back(std::move(value));
-      }
-    }
-    for (const JsonValue& base : merged) {
-      for (const auto& entry : base.entries()) {
-        if (out.Find(entry.first) == nullptr) out.entries().push_back(entry);
-      }
-    }
-    return out;
-  }
-
-  yaml_document_t* const document_;
-  int nodes_ = 0;
-};
-
-absl::StatusOr<JsonValue> ParseYaml(const std::string& text) {
-  yaml_parser_t parser;
-  SKIFF_CHECK(yaml_parser_initialize(&parser) == 1);
-  const absl::Cleanup free_parser = [&parser] { yaml_parser_delete(&parser); };
-  yaml_parser_set_input_string(&parser, reinterpret_cast<const unsigned char*>(text.data()),
-                               text.size());
-  yaml_document_t document;
-  if (yaml_parser_load(&parser, &document) != 1) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("line ", parser.problem_mark.line + 1, ": ",
-                     parser.problem != nullptr ? parser.problem : "it is not YAML"));
-  }
-  const absl::Cleanup free_document = [&document] { yaml_document_delete(&document); };
-  const yaml_node_t* root = yaml_document_get_root_node(&document);
-  if (root == nullptr || root->type != YAML_MAPPING_NODE) {
-    return absl::InvalidArgumentError("expected a mapping with `services`");
-  }
-  return YamlConverter(&document).Convert(1, 0);
+std::string VariableOf(const Project& project, const char* name) {
+  const auto found = project.variables.find(name);
+  return found == project.variables.end() ? "" : found->second;
 }
 
-absl::Status InterpolateAll(JsonValue* value, const std::string& path, Project* project) {
-  if (value->is_string()) {
-    const auto text = Interpolate(value->text(), project->variables, &project->unset_variables);
-    SKIFF_RETURN_IF_ERROR(Annotate(text.status(), path));
-    *value = JsonValue::String(*text);
+std::vector<std::string> ListVariable(const Project& project, const char* name,
+                                      const std::string& separator) {
+  std::vector<std::string> out;
+  const std::string text = VariableOf(project, name);
+  for (const absl::string_view part : absl::StrSplit(text, separator, absl::SkipWhitespace())) {
+    out.emplace_back(absl::StripAsciiWhitespace(part));
   }
-  for (JsonValue& item : value->items()) {
-    SKIFF_RETURN_IF_ERROR(InterpolateAll(&item, path, project));
-  }
-  for (auto& [key, member] : value->entries()) {
-    SKIFF_RETURN_IF_ERROR(
-        InterpolateAll(&member, path.empty() ? key : absl::StrCat(path, ".", key), project));
-  }
-  return absl::OkStatus();
+  return out;
 }
 
-// Turns a list of "NAME=VALUE" or "NAME" into a mapping.
-void ListToMapping(JsonValue* parent, absl::string_view key) {
-  JsonValue* list = parent == nullptr ? nullptr : parent->Find(key);
-  if (list == nullptr || !list->is_array()) return;
-  JsonValue out = JsonValue::Object();
-  for (const JsonValue& item : list->items()) {
-    if (!item.is_string()) return;  // The conversion reports it.
-    const size_t equals = item.text().find('=');
-    out.Member(item.text().substr(0, equals)) =
-        equals == std::string::npos ? JsonValue()
-                                    : JsonValue::String(item.text().substr(equals + 1));
-  }
-  *list = std::move(out);
-}
-
-void NormalizeServices(JsonValue* document) {
-  JsonValue* services = document->Find("services");
-  if (services == nullptr) return;
-  for (auto& [name, service] : services->entries()) {
-    for (const char* key : {"environment", "labels", "sysctls", "networks", "depends_on"}) {
-      ListToMapping(&service, key);
-    }
-    JsonValue* build = service.Find("build");
-    ListToMapping(build, "args");
-    if (build == nullptr || !build->is_string()) continue;
-    const JsonValue context = std::exchange(*build, JsonValue::Object());
-    build->Member("context") = context;
-  }
-}
-
-// Mappings merge and lists grow, except for commands.
-void Merge(const JsonValue& from, JsonValue* into) {
-  for (const auto& [key, value] : from.entries()) {
-    JsonValue& old = into->Member(key);
-    const bool is_command = key == "command" || key == "entrypoint" || key == "test";
-    if (old.is_object() && (value.is_object() || value.is_null())) {
-      Merge(value, &old);
-    } else if (old.is_array() && value.is_array() && !is_command) {
-      for (const JsonValue& item : value.items()) {
-        if (!absl::c_linear_search(old.items(), item)) old.items().push_back(item);
-      }
-    } else {
-      old = value;
-    }
-  }
-}
-
-absl::StatusOr<std::vector<std::string>> FindComposeFiles() {
-  std::error_code error;
-  for (fs::path directory = fs::current_path(error);; directory = directory.parent_path()) {
-    for (const char* name :
-         {"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}) {
-      if (!fs::exists(directory / name, error)) continue;
-      std::vector<std::string> out = {directory / name};
-      for (const char* extension : {".override.yaml", ".override.yml"}) {
-        const fs::path override = (directory / name).replace_extension(extension);
-        if (fs::exists(override, error)) out.push_back(override);
-      }
-      return out;
-    }
-    if (!directory.has_relative_path()) break;
-  }
-  return absl::NotFoundError(
-      "there is no compose.yaml in this directory or above it: name the file with -f");
-}
-
-absl::Status LoadVariables(const ProjectOptions& options, Project* project) {
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    project->variables.insert(absl::StrSplit(*entry, absl::MaxSplits('=', 1)));
-  }
-  Variables from_files;
-  const bool named = !options.env_files.empty();
-  const std::vector<std::string> usual = {project->directory / ".env"};
-  for (const std::string& path : named ? options.env_files : usual) {
+// Returns the first of `names` that exists, or "".
+std::string FirstFileIn(const fs::path& directory, std::initializer_list<const char*> names,
+                        Inputs* inputs) {
+  std::string out;
+  for (const char* name : names) {
     std::error_code error;
-    if (!named && !fs::is_regular_file(path, error)) continue;  // It may be a Python environment.
-    SKIFF_RETURN_IF_ERROR(
-        ReadEnvFile(path, project->variables, &from_files, &project->unset_variables));
+    if (!fs::exists(directory / name, error)) continue;
+    if (!out.empty()) inputs->Warn(absl::StrCat(name, " is ignored, because ", out, " exists"));
+    if (out.empty()) out = directory / name;
+  }
+  return out;
+}
+
+absl::StatusOr<std::vector<std::string>> FindComposeFiles(const fs::path& start,
+                                                          const Project& project, Inputs* inputs) {
+  const std::string separator = VariableOf(project, "COMPOSE_PATH_SEPARATOR");
+  std::vector<std::string> out =
+      ListVariable(project, "COMPOSE_FILE", separator.empty() ? ":" : separator);
+  for (fs::path directory = start; out.empty(); directory = directory.parent_path()) {
+    const std::string base = FirstFileIn(
+        directory, {"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"},
+        inputs);
+    if (!base.empty()) {
+      out = {base, FirstFileIn(directory,
+                               {"compose.override.yml", "compose.override.yaml",
+                                "docker-compose.override.yml", "docker-compose.override.yaml"},
+                               inputs)};
+      std::erase(out, "");
+    } else if (!directory.has_relative_path()) {
+      return absl::NotFoundError(
+          "there is no compose.yaml in this directory or above it: name the file with -f");
+    }
+  }
+  return out;
+}
+
+// Variables that are set already keep their values.
+absl::Status AddEnvFiles(const std::vector<std::string>& named, const fs::path& directory,
+                         Inputs* inputs, Project* project) {
+  Variables from_files;
+  for (const std::string& path : named) {
+    SKIFF_RETURN_IF_ERROR(ReadEnvFile(path, {&project->variables}, inputs, &from_files));
+  }
+  if (named.empty() && !project->HasFlag("COMPOSE_DISABLE_ENV_FILE")) {
+    SKIFF_RETURN_IF_ERROR(ReadDefaultEnvFile(directory, project->variables, inputs, &from_files));
   }
   project->variables.merge(from_files);
   return absl::OkStatus();
 }
 
-absl::Status AddFile(const std::string& path, Project* project) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string text,
-                         ReadFileContents(path == "-" ? "/dev/stdin" : path));
-  absl::StatusOr<JsonValue> document = ParseYaml(text);
-  SKIFF_RETURN_IF_ERROR(Annotate(document.status(), path));
-  SKIFF_RETURN_IF_ERROR(Annotate(InterpolateAll(&*document, "", project), path));
-  NormalizeServices(&*document);
-  Merge(*document, &project->document);
+// Without -f, the .env of the working directory may choose the files. That of the project's
+// directory is read after it.
+absl::StatusOr<std::vector<std::string>> LocateProject(const ProjectOptions& options,
+                                                       Inputs* inputs, Project* project) {
+  std::error_code error;
+  const fs::path here = fs::current_path(error);
+  if (error) return ErrnoStatus(error.value(), "the working directory");
+  const auto absolute = [&here](const std::string& path) { return HostPath(here, {}, path); };
+  std::vector<std::string> files = options.files;
+  const auto directory = [&]() -> fs::path {
+    if (!options.directory.empty()) return absolute(options.directory);
+    const auto first = absl::c_find_if(files, [](const std::string& file) { return file != "-"; });
+    return first == files.end() ? here : fs::path(absolute(*first)).parent_path();
+  };
+  const std::vector<std::string> env_files = options.env_files.empty()
+                                                 ? ListVariable(*project, "COMPOSE_ENV_FILES", ",")
+                                                 : options.env_files;
+  const fs::path start = directory();
+  SKIFF_RETURN_IF_ERROR(AddEnvFiles(env_files, start, inputs, project));
+  if (files.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(files, FindComposeFiles(start, *project, inputs));
+  }
+  project->directory = directory();
+  if (env_files.empty() && project->directory != start) {
+    SKIFF_RETURN_IF_ERROR(AddEnvFiles({}, project->directory, inputs, project));
+  }
+  for (std::string& file : files) file = file == "-" ? file : absolute(file);
+  return files;
+}
+
+// The name is settled before the files are interpolated, because they may refer to it.
+absl::Status NameProject(const ProjectOptions& options, const std::vector<ComposeFile>& files,
+                         Inputs* inputs, Project* project) {
+  std::string written;
+  for (const ComposeFile& file : files) {
+    for (const Document& document : file.documents) {
+      if (!document.value.TextOf("name").empty()) written = document.value.TextOf("name");
+    }
+  }
+  std::string& name = project->name;
+  name = options.name.empty() ? VariableOf(*project, "COMPOSE_PROJECT_NAME") : options.name;
+  if (name.empty()) {
+    project->variables["COMPOSE_PROJECT_NAME"] = project->directory.filename();
+    const auto interpolated = Interpolate(written, {&project->variables}, inputs);
+    SKIFF_RETURN_IF_ERROR(Annotate(interpolated.status(), "name"));
+    name = interpolated->empty() ? project->directory.filename().string() : *interpolated;
+  }
+  if (absl::c_none_of(name, absl::ascii_isalnum)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the project name \"", name, "\" has no ASCII letter or digit: give one with -p"));
+  }
+  constexpr size_t kMaxNameBytes = 255;
+  if (name.size() > kMaxNameBytes) {
+    return absl::InvalidArgumentError("the project name exceeds the limit of 255 bytes");
+  }
+  std::string normal = absl::AsciiStrToLower(name);
+  std::erase_if(normal, [](char c) { return !absl::ascii_isalnum(c) && c != '_' && c != '-'; });
+  project->variables["COMPOSE_PROJECT_NAME"] = normal.substr(normal.find_first_not_of("_-"));
   return absl::OkStatus();
 }
 
 }  // namespace
 
+bool Project::Enables(const api::JsonValue& service) const {
+  const api::JsonValue* own = service.Find("profiles");
+  if (own == nullptr || profiles.contains("*")) return true;
+  if (own->is_string()) return profiles.contains(own->text());
+  return own->items().empty() || absl::c_any_of(own->items(), [this](const api::JsonValue& one) {
+           return profiles.contains(one.text());
+         });
+}
+
+bool Project::HasFlag(const char* variable) const {
+  bool out = false;
+  return absl::SimpleAtob(VariableOf(*this, variable), &out) && out;
+}
+
 absl::StatusOr<Project> LoadProject(const ProjectOptions& options) {
-  std::vector<std::string> files = options.files;
-  if (files.empty()) {
-    SKIFF_ASSIGN_OR_RETURN(files, FindComposeFiles());
-  }
   Project project;
-  std::error_code error;
-  project.directory = fs::absolute(files[0], error).lexically_normal().parent_path();
-  SKIFF_RETURN_IF_ERROR(LoadVariables(options, &project));
-  const auto variable = [&project](const char* name) {
-    return project.variables.contains(name) ? project.variables.at(name) : "";
-  };
-  project.name = options.name.empty() ? variable("COMPOSE_PROJECT_NAME") : options.name;
-  project.variables["COMPOSE_PROJECT_NAME"] =
-      project.name.empty() ? project.directory.filename().string() : project.name;
-  project.document = JsonValue::Object();
-  for (const std::string& path : files) SKIFF_RETURN_IF_ERROR(AddFile(path, &project));
-  if (project.name.empty()) project.name = project.document.TextOf("name");
-  if (project.name.empty()) project.name = variable("COMPOSE_PROJECT_NAME");
-  if (absl::c_none_of(project.name, absl::ascii_isalnum)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "the project name \"", project.name, "\" has no ASCII letter or digit: give one with -p"));
+  project.reader = options.reader;
+  project.variables = options.environment.value_or(Variables());
+  for (char** entry = environ; !options.environment && *entry != nullptr; ++entry) {
+    project.variables.insert(absl::StrSplit(*entry, absl::MaxSplits('=', 1)));
   }
-  project.profiles = options.profiles;
-  if (project.profiles.empty()) {
-    project.profiles = absl::StrSplit(variable("COMPOSE_PROFILES"), ',', absl::SkipEmpty());
+  Inputs inputs(options.reader);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> paths,
+                         LocateProject(options, &inputs, &project));
+  project.first_file = paths[0];
+  std::vector<ComposeFile> files;
+  for (const std::string& path : paths) {
+    SKIFF_ASSIGN_OR_RETURN(files.emplace_back(), ReadComposeFile(path, &inputs));
   }
+  SKIFF_RETURN_IF_ERROR(NameProject(options, files, &inputs, &project));
+  SKIFF_ASSIGN_OR_RETURN(
+      project.document,
+      Loader(project.directory, project.variables, &inputs).Load(std::move(files)));
+  SKIFF_RETURN_IF_ERROR(inputs.Count(0, 0));
+  const std::vector<std::string> profiles =
+      options.profiles.empty() ? ListVariable(project, "COMPOSE_PROFILES", ",") : options.profiles;
+  project.profiles.insert(profiles.begin(), profiles.end());
+  project.warnings = inputs.warnings();
   return project;
 }
 
