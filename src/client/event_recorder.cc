@@ -28,8 +28,8 @@ EventRecorder::~EventRecorder() { *alive_ = false; }
 void EventRecorder::Record(const api::Object& about, absl::string_view type,
                            absl::string_view reason, std::string message, std::string field_path) {
   const absl::Time now = executor_->clock().Now();
-  const std::string group =
-      absl::StrCat(about.meta().uid(), "/", about.meta().name(), "/", type, "/", reason, "/");
+  const std::string group = absl::StrCat(about.meta().uid(), "/", about.meta().name(), "/",
+                                         field_path, "/", type, "/", reason, "/");
   std::string key = group + message;
   const size_t hash = std::hash<std::string>()(group);
   const auto alike = std::count_if(recent_.begin(), recent_.end(), [&](const auto& entry) {

@@ -501,6 +501,8 @@ void Node::OnStartFailure(const std::string& uid, const PodPlan& plan, const abs
         plan.container);
   } else if (absl::StartsWith(failure.message, "couldn't parse image name")) {
     failure.reason = "InvalidImageName";
+    failure.message = absl::StrCat("Failed to apply default image tag \"", container->image(),
+                                   "\": ", failure.message);
     Say(*pod, "Warning", "InspectFailed", failure.message, plan.container);
     Say(*pod, "Warning", "Failed", "Error: InvalidImageName", plan.container);
   } else {

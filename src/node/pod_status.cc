@@ -76,10 +76,12 @@ void FillWaiting(const corev1::Pod& pod, const corev1::Container& container,
   corev1::ContainerStateWaiting* waiting = out->mutable_state()->mutable_waiting();
   if (failure != inputs.memory->failures.end() && !failure->second.terminal &&
       !failure->second.reason.empty()) {
-    waiting->set_reason(failure->second.reason == "ErrImagePull" && failure->second.count > 1
-                            ? "ImagePullBackOff"
-                            : failure->second.reason);
-    waiting->set_message(failure->second.message);
+    const StartFailure& last = failure->second;
+    const bool backs_off = last.reason == "ErrImagePull" && last.count > 1;
+    waiting->set_reason(backs_off ? "ImagePullBackOff" : last.reason);
+    waiting->set_message(backs_off ? absl::StrCat("Back-off pulling image \"", container.image(),
+                                                  "\": ErrImagePull: ", last.message)
+                                   : last.message);
     return;
   }
   waiting->set_reason(pod.spec().init_containers().empty() ? "ContainerCreating"

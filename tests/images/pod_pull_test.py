@@ -138,7 +138,10 @@ class Pods(unittest.TestCase):
         self.assertEqual(self.skiff.outcome("late"), "late")
 
     def test_an_invalid_name(self):
-        self.assertIn("InvalidImageName: couldn't parse", self.shows("invalid", "Upper:v1"))
+        self.assertIn(
+            'InvalidImageName: Failed to apply default image tag "Upper:v1": couldn\'t parse',
+            self.shows("invalid", "Upper:v1"),
+        )
 
     def test_replicas_share_one_pull(self):
         release = threading.Event()
