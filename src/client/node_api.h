@@ -79,6 +79,19 @@ class NodeApi {
                         uint16_t port, PortSide side, Executor* reply_on, ProcessSink sink,
                         ProcessStarted started) = 0;
 
+  // Streams the files of a container. With an empty `layer`: the length of its image's config in
+  // decimal, a newline, the config, and the tar of what the container has changed. Otherwise: the
+  // tar of the image's layer with that diff id. The errors of runtime::Runtime::FilesOf end the
+  // stream. kNotFound: no such pod here.
+  virtual void ExportContainer(const std::string& /*pod_namespace*/,
+                               const std::string& /*pod_name*/, const std::string& /*container*/,
+                               const std::string& /*layer*/, Executor* reply_on,
+                               ProcessSink /*sink*/, ProcessStarted started) {
+    reply_on->Post([started = std::move(started)]() mutable {
+      std::move(started)(absl::UnimplementedError("this node exports no containers"));
+    });
+  }
+
   // Reports the resource usage of the node and its pods. A node that stops may never answer.
   virtual void ReadStats(Executor* reply_on, StatsCallback done) {
     reply_on->Post([done = std::move(done)] {

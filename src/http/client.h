@@ -65,6 +65,8 @@ struct ClientRequest {
   // A connected socket to use for this request alone. The caller keeps the descriptor.
   int connected_fd = -1;
   std::optional<ClientTls> tls;  // Overrides the client's.
+  // Is sent in place of `body` and not copied, such as a mapped file. It outlives the request.
+  absl::string_view borrowed_body;
 };
 
 struct ClientResponse {

@@ -143,9 +143,10 @@ void ClientTransfer::SetMethod() {
     return;
   }
   if (!request_.body.empty() || method == "POST" || method == "PUT" || method == "PATCH") {
-    curl_easy_setopt(curl_, CURLOPT_POSTFIELDSIZE_LARGE,
-                     static_cast<curl_off_t>(request_.body.size()));
-    curl_easy_setopt(curl_, CURLOPT_POSTFIELDS, request_.body.data());
+    const absl::string_view body =
+        request_.borrowed_body.empty() ? absl::string_view(request_.body) : request_.borrowed_body;
+    curl_easy_setopt(curl_, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
+    curl_easy_setopt(curl_, CURLOPT_POSTFIELDS, body.data());
   }
   curl_easy_setopt(curl_, CURLOPT_CUSTOMREQUEST, method.c_str());
 }

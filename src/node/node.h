@@ -87,6 +87,9 @@ class Node final : public client::NodeApi, private PodWorkers {
   void OpenPort(const std::string& pod_namespace, const std::string& pod_name, uint16_t port,
                 client::PortSide side, Executor* reply_on, ProcessSink sink,
                 ProcessStarted started) override;
+  void ExportContainer(const std::string& pod_namespace, const std::string& pod_name,
+                       const std::string& container, const std::string& layer, Executor* reply_on,
+                       ProcessSink sink, ProcessStarted started) override;
   void ReadStats(Executor* reply_on, client::StatsCallback done) override;
 
  private:

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
+#include "node/container_export.h"
 #include "node/node.h"
 #include "node/registries_file.h"
 #include "node/run_pod.h"
@@ -15,6 +16,8 @@ namespace skiff::node {
 namespace {
 
 constexpr absl::Duration kImageCollectionInterval = absl::Minutes(1);
+constexpr absl::Duration kPullProgressInterval = absl::Seconds(10);
+constexpr size_t kMostReportedProblems = 5;
 
 // Returns OK if the container may start from the store, kNotFound if the registry must be asked.
 absl::Status CheckStoredImage(const runtime::ImageStore& store, const corev1::Container& container,
@@ -26,6 +29,37 @@ absl::Status CheckStoredImage(const runtime::ImageStore& store, const corev1::Co
   }
   store.MarkUsed(image.id);
   return absl::OkStatus();
+}
+
+std::string MalformedSecretsMessage(std::vector<std::string> problems) {
+  problems.resize(std::min(problems.size(), kMostReportedProblems));
+  return absl::StrCat("Unable to use some malformed image pull secrets (",
+                      absl::StrJoin(problems, "; "),
+                      "); attempting to pull the image may not succeed.");
+}
+
+// Returns the message of the Pulled event. Errors begin as those of the kubelet and containerd do.
+absl::StatusOr<std::string> PullForPod(runtime::ImagePuller* puller, runtime::PullRequest request,
+                                       http::Cancellation* cancellation, const Clock& clock,
+                                       const std::function<void(const std::string&)>& report) {
+  request.progress =
+      runtime::SummarizedProgress(kPullProgressInterval, [&](const std::string& text) {
+        report(absl::StrCat("Pulling image \"", request.image, "\": ", text));
+      });
+  const absl::Duration began = clock.Monotonic();
+  const auto image = puller->Pull(request, cancellation);
+  if (!image.ok()) {
+    const auto name = ParseReference(request.image);
+    return Annotate(
+        image.status(),
+        absl::StrCat(absl::IsNotFound(image.status()) ? "rpc error: code = NotFound desc = " : "",
+                     "failed to pull and unpack image \"", name.ok() ? name->Key() : request.image,
+                     "\""));
+  }
+  const std::string took =
+      absl::FormatDuration(absl::Trunc(clock.Monotonic() - began, absl::Milliseconds(1)));
+  return absl::StrCat("Successfully pulled image \"", request.image, "\" in ", took, " (", took,
+                      " including waiting). Image size: ", image->size_bytes, " bytes.");
 }
 
 }  // namespace
@@ -116,14 +150,20 @@ void Node::RunPull(const std::string& uid, const PodPlan& plan,
       if (now != nullptr && now->object != nullptr) task(*now, *current);
     });
   };
-  hooks_pool_.Run([this, on_loop, uid, plan, secrets, puller = PullerOf(*pod),
+  PullCredentials found;
+  if (const auto name = ParseReference(pull->image); name.ok()) {
+    found = CredentialsFor(*name, secrets);
+  }
+  if (!found.problems.empty()) {
+    Say(*pod, "Warning", "FailedToRetrieveImagePullSecret",
+        MalformedSecretsMessage(found.problems));
+  }
+  hooks_pool_.Run([this, on_loop, uid, plan, found, puller = PullerOf(*pod),
                    container = *FindSpec(pod->object->As<corev1::Pod>(), plan.container),
                    cancellation = pull->cancellation, clock = &loop_->clock()] {
     runtime::PullRequest request;
     request.image = container.image();
-    if (const auto name = ParseReference(request.image); name.ok()) {
-      request.credentials = CredentialsFor(*name, secrets);
-    }
+    request.credentials = found.credentials;
     absl::Status status = CheckStoredImage(*puller->store(), container, request.credentials);
     std::string pulled;
     request.cluster_only = container.image_pull_policy() == "Never";
@@ -137,15 +177,14 @@ void Node::RunPull(const std::string& uid, const PodPlan& plan,
         current.asked_registry = true;
         Say(now, "Normal", "Pulling", "Pulling image \"" + current.image + "\"", plan.container);
       });
-      const absl::Duration began = clock->Monotonic();
-      const auto image = puller->Pull(request, cancellation.get());
-      const absl::Duration took = absl::Trunc(clock->Monotonic() - began, absl::Milliseconds(1));
-      status = image.status();
-      if (image.ok()) {
-        pulled = absl::StrCat("Successfully pulled image \"", request.image, "\" in ",
-                              absl::FormatDuration(took), " (", absl::FormatDuration(took),
-                              " including waiting). Image size: ", image->size_bytes, " bytes.");
-      }
+      const auto result =
+          PullForPod(puller, request, cancellation.get(), *clock, [&](const std::string& progress) {
+            on_loop([this, plan, progress](Pod& now, ImagePull&) {
+              Say(now, "Normal", "PullProgress", progress, plan.container);
+            });
+          });
+      status = result.status();
+      pulled = result.value_or("");
     }
     on_loop([this, uid, plan, status, pulled](Pod& now, ImagePull& current) {
       current.done = true;
@@ -167,6 +206,35 @@ void Node::FinishPull(Pod& pod, const corev1::Container& container) {
       absl::StrCat("Container image \"", container.image(),
                    "\" already present on machine and can be accessed by the pod"),
       container.name());
+}
+
+void Node::ExportContainer(const std::string& pod_namespace, const std::string& pod_name,
+                           const std::string& container, const std::string& layer,
+                           Executor* reply_on, ProcessSink sink, ProcessStarted started) {
+  loop_->Post([this, alive = alive_, pod_namespace, pod_name, container, layer, reply_on,
+               sink = std::move(sink), started = std::move(started)]() mutable {
+    absl::StatusOr<PodPtr> pod = absl::UnavailableError("the node is stopping");
+    if (*alive && running_) pod = FindByName(pod_namespace, pod_name);
+    if (pod.ok() && PullerOf(**pod) == nullptr) {
+      pod = absl::UnimplementedError(
+          absl::StrCat("containers of the runtime ", (*pod)->runtime->name(), " have no image"));
+    }
+    if (!pod.ok()) {
+      return reply_on->Post([started = std::move(started), why = pod.status()]() mutable {
+        std::move(started)(std::move(why));
+      });
+    }
+    const ContainerExport request{(*pod)->runtime,
+                                  PullerOf(**pod)->store(),
+                                  (*pod)->object->meta().uid(),
+                                  container,
+                                  layer,
+                                  &running_,
+                                  reply_on};
+    hooks_pool_.Run([request, sink = std::move(sink), started = std::move(started)]() mutable {
+      RunContainerExport(request, std::move(sink), std::move(started));
+    });
+  });
 }
 
 void Node::CollectImages() {

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <map>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -152,15 +153,6 @@ absl::StatusOr<runtime::RegistryConfig> ParseRegistriesFile(const std::string& p
   return out;
 }
 
-// "https://index.docker.io/v1/" -> "docker.io"; "r.example/v2/team" -> "r.example/team"
-std::string NormalizeCredentialKey(absl::string_view key) {
-  key = WithoutUrlScheme(key);
-  const absl::string_view host = key.substr(0, key.find('/'));
-  absl::string_view path = key.substr(host.size());
-  if (absl::StartsWith(path, "/v1/") || absl::StartsWith(path, "/v2/")) path.remove_prefix(3);
-  return absl::StrCat(CanonicalRegistry(host), path == "/" ? "" : path);
-}
-
 // The kubelet's rule: each label of the host matches as a glob, the port exactly, and the path as a
 // prefix.
 bool CredentialKeyMatches(const std::string& key, const ImageReference& image) {
@@ -178,14 +170,71 @@ bool CredentialKeyMatches(const std::string& key, const ImageReference& image) {
                     });
 }
 
-api::JsonValue DockerAuthsOf(const corev1::Secret& secret) {
-  const bool legacy = secret.type() == "kubernetes.io/dockercfg";
-  if (!legacy && secret.type() != "kubernetes.io/dockerconfigjson") return {};
-  const auto text = secret.data().find(legacy ? ".dockercfg" : ".dockerconfigjson");
-  if (text == secret.data().end()) return {};
-  const api::JsonValue root = api::JsonValue::Parse(text->second).value_or(api::JsonValue());
-  return legacy ? root : MemberOrNull(root, "auths");
+// Go matches the names of JSON fields in any case, and the last one wins.
+api::JsonValue WithLowerCaseNames(const api::JsonValue& object) {
+  api::JsonValue out = api::JsonValue::Object();
+  for (const auto& [name, value] : object.entries())
+    out.Member(absl::AsciiStrToLower(name)) = value;
+  return out;
 }
+
+absl::StatusOr<api::JsonValue> DockerAuthsOf(const corev1::Secret& secret) {
+  const bool legacy = secret.type() == "kubernetes.io/dockercfg";
+  if (!legacy && secret.type() != "kubernetes.io/dockerconfigjson") {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "its type is ", secret.type(), ", not kubernetes.io/dockerconfigjson or dockercfg"));
+  }
+  const std::string key = legacy ? ".dockercfg" : ".dockerconfigjson";
+  const auto text = secret.data().find(key);
+  const auto root = api::JsonValue::Parse(text == secret.data().end() ? "" : text->second);
+  if (!root.ok()) return absl::InvalidArgumentError(key + " is not JSON");
+  api::JsonValue auths = MemberOrNull(WithLowerCaseNames(*root), "auths");
+  if (auths.is_object()) return auths;
+  if (legacy) return *root;
+  return absl::InvalidArgumentError(key + " has no object \"auths\"");
+}
+
+// Collects the entries that match an image.
+class Keyring {
+ public:
+  explicit Keyring(const ImageReference& image) : image_(image) {}
+
+  void AddProblem(const std::string& source, absl::string_view problem) {
+    result_.problems.push_back(absl::StrCat(source, problem));
+  }
+
+  void Add(const api::JsonValue& auths, const std::string& source, const std::string& secret_uid) {
+    for (const auto& [written, entry] : auths.entries()) {
+      const std::string key = NormalizeCredentialKey(written);
+      auto credential = DockerCredential(WithLowerCaseNames(entry));
+      if (!entry.is_object() && !entry.is_null()) {
+        credential = absl::InvalidArgumentError("it must be an object");
+      }
+      if (!credential.ok()) {
+        AddProblem(source, absl::StrCat("the entry for ", written.substr(0, 100), ": ",
+                                        credential.status().message()));
+        continue;
+      }
+      const bool is_empty = credential->username.empty() && credential->password.empty() &&
+                            credential->identity_token.empty() &&
+                            credential->registry_token.empty();
+      if (is_empty || !CredentialKeyMatches(key, image_)) continue;
+      credential->secret_uid = secret_uid;
+      matches_.emplace(key, *std::move(credential));
+    }
+  }
+
+  PullCredentials Finish() && {
+    for (auto& [key, credential] : matches_) result_.credentials.push_back(std::move(credential));
+    return std::move(result_);
+  }
+
+ private:
+  const ImageReference& image_;
+  // In descending order a longer path precedes its prefix, and a name precedes a wildcard.
+  std::multimap<std::string, runtime::RegistryCredential, std::greater<>> matches_;
+  PullCredentials result_;
+};
 
 }  // namespace
 
@@ -196,28 +245,37 @@ absl::StatusOr<runtime::RegistryConfig> ReadRegistriesFile(const std::string& pa
   return config;
 }
 
-std::vector<runtime::RegistryCredential> CredentialsFor(
-    const ImageReference& image, const std::vector<api::ObjectPtr>& secrets) {
-  // In descending order a longer path precedes its prefix, and a name precedes a wildcard.
-  std::multimap<std::string, runtime::RegistryCredential, std::greater<>> matches;
+std::string NormalizeCredentialKey(absl::string_view key) {
+  key = WithoutUrlScheme(key);
+  const absl::string_view host = key.substr(0, key.find('/'));
+  absl::string_view path = key.substr(host.size());
+  if (absl::StartsWith(path, "/v1/") || absl::StartsWith(path, "/v2/") || path == "/v1" ||
+      path == "/v2") {
+    path.remove_prefix(3);
+  }
+  return absl::StrCat(CanonicalRegistry(host), path == "/" ? "" : path);
+}
+
+PullCredentials CredentialsFor(const ImageReference& image,
+                               const std::vector<api::ObjectPtr>& secrets) {
+  Keyring keyring(image);
   for (const api::ObjectPtr& secret : secrets) {
-    const api::JsonValue auths = DockerAuthsOf(secret->As<corev1::Secret>());
-    for (const auto& [written, entry] : auths.entries()) {
-      const std::string key = NormalizeCredentialKey(written);
-      auto credential = DockerCredential(entry);
-      if (!credential.ok() || !CredentialKeyMatches(key, image)) continue;
-      if (credential->username.empty() && credential->password.empty() &&
-          credential->identity_token.empty() && credential->registry_token.empty()) {
-        continue;
-      }
-      credential->secret_uid = secret->meta().uid();
-      matches.emplace(key, *std::move(credential));
+    const std::string source = absl::StrCat("secret \"", secret->meta().name(), "\": ");
+    const auto auths = DockerAuthsOf(secret->As<corev1::Secret>());
+    if (auths.ok()) {
+      keyring.Add(*auths, source, secret->meta().uid());
+    } else {
+      keyring.AddProblem(source, auths.status().message());
     }
   }
-  std::vector<runtime::RegistryCredential> out;
-  out.reserve(matches.size());
-  for (auto& [key, credential] : matches) out.push_back(std::move(credential));
-  return out;
+  return std::move(keyring).Finish();
+}
+
+PullCredentials CredentialsInDockerConfig(const ImageReference& image,
+                                          const api::JsonValue& config) {
+  Keyring keyring(image);
+  keyring.Add(MemberOrNull(WithLowerCaseNames(config), "auths"), "", "");
+  return std::move(keyring).Finish();
 }
 
 }  // namespace skiff::node

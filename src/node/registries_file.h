@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "api/json_value.h"
 #include "api/object.h"
 #include "runtime/image/registry_config.h"
 
@@ -16,10 +17,21 @@ namespace skiff::node {
 // `path` gives the defaults. kNotFound, kInvalidArgument: naming the file and the field.
 absl::StatusOr<runtime::RegistryConfig> ReadRegistriesFile(const std::string& path);
 
-// Returns the credentials that `secrets` hold for the image, the most specific entry first. Secrets
-// of other types than dockerconfigjson and dockercfg, and malformed ones, are ignored. So are
-// credential helpers: a pod must not choose programs for the node to run.
-std::vector<runtime::RegistryCredential> CredentialsFor(const ImageReference& image,
-                                                        const std::vector<api::ObjectPtr>& secrets);
+struct PullCredentials {
+  std::vector<runtime::RegistryCredential> credentials;  // The most specific entry first.
+  std::vector<std::string> problems;  // One for each unusable Secret or entry, without its content.
+};
+
+// Returns what `secrets` hold for the image. Credential helpers are ignored: a pod must not choose
+// programs for the node to run.
+PullCredentials CredentialsFor(const ImageReference& image,
+                               const std::vector<api::ObjectPtr>& secrets);
+
+// The same for the "auths" of Docker's config.json.
+PullCredentials CredentialsInDockerConfig(const ImageReference& image,
+                                          const api::JsonValue& config);
+
+// "https://index.docker.io/v1/" -> "docker.io"; "r.example/v2/team" -> "r.example/team"
+std::string NormalizeCredentialKey(absl::string_view key);
 
 }  // namespace skiff::node

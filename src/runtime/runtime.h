@@ -145,7 +145,7 @@ struct ContainerState {
   absl::Time started_at = absl::InfinitePast();
   absl::Time finished_at = absl::InfinitePast();
   std::string image;     // What its ContainerSpec named; empty if that was not written down.
-  std::string image_id;  // sha256:… of what it runs.
+  std::string image_id;  // "REPOSITORY@DIGEST" of what it runs, or else the image's ID.
   std::string id;        // "<runtime>://<64 hex digits>", stable for this attempt.
   std::optional<ContainerUser> user;  // Nothing if that was not written down.
 };
@@ -157,6 +157,17 @@ struct PodState {
   absl::Time started_at = absl::InfinitePast();
   std::vector<ContainerState> containers;  // The latest attempt of each, by name.
 };
+
+// What a container has changed in its image.
+struct ContainerFiles {
+  std::string image_id;
+  // The upper directory of its overlay. Its owners are the container's IDs, also in a user
+  // namespace.
+  std::string changes_dir;
+};
+
+// "true" on a pod: StopPod leaves its containers' files, and RemovePod deletes them.
+inline constexpr char kKeepFilesPodAnnotation[] = "skiff.dev/keep-files";
 
 struct Usage {
   int64_t cpu_nanoseconds = 0;
@@ -273,6 +284,13 @@ class Runtime {
   // where nothing is known of that. Takes the longer the more files there are.
   virtual int64_t WrittenBytes(const std::string& /*pod_uid*/, const std::string& /*container*/) {
     return 0;
+  }
+
+  // Returns the files of the container's latest attempt. May come at any time. kFailedPrecondition:
+  // it has not started, or its files are gone.
+  virtual absl::StatusOr<ContainerFiles> FilesOf(const std::string& /*pod_uid*/,
+                                                 const std::string& /*container*/) {
+    return absl::UnimplementedError("containers of this runtime have no image");
   }
 
   // Runs a program in a running container's namespaces and cgroup and waits for it, at most

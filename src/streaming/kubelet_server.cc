@@ -52,6 +52,10 @@ class ServedStream final : public http::DuplexUser,
     auto started = [self](absl::StatusOr<std::unique_ptr<ProcessStream>> stream) {
       self->OnStarted(std::move(stream), &self->process_);
     };
+    if (request.kind == NodeRequest::Kind::kExport) {
+      return node->ExportContainer(request.pod_namespace, request.pod, request.container,
+                                   request.layer, loop_, std::move(sink), std::move(started));
+    }
     if (request.kind == NodeRequest::Kind::kPort) {
       return node->OpenPort(request.pod_namespace, request.pod, request.port, request.side, loop_,
                             std::move(sink), std::move(started));

@@ -10,7 +10,7 @@ namespace skiff::streaming {
 namespace {
 
 // Indexed by NodeRequest::Kind.
-constexpr absl::string_view kRequestPaths[] = {"/logs", "/process", "/port", "/stats"};
+constexpr absl::string_view kRequestPaths[] = {"/logs", "/process", "/port", "/stats", "/export"};
 
 absl::StatusOr<std::optional<int64_t>> IntegerParameter(const http::Request& request,
                                                         absl::string_view name) {
@@ -69,6 +69,9 @@ std::string RequestHead(const NodeRequest& request) {
     flag("stderr", request.process.stderr);
     flag("tty", request.process.tty);
     flag("endsWithInput", request.process.ends_with_input);
+  } else if (request.kind == NodeRequest::Kind::kExport) {
+    add("container", request.container);
+    add("layer", request.layer);
   } else if (request.kind == NodeRequest::Kind::kPort) {
     add("port", request.port);
     add("side", request.side == client::PortSide::kAddress ? "address" : "localhost");
@@ -87,6 +90,7 @@ absl::StatusOr<NodeRequest> ParseNodeRequest(const http::Request& request) {
   out.pod_namespace = std::string(request.Query("namespace"));
   out.pod = std::string(request.Query("pod"));
   out.container = std::string(request.Query("container"));
+  out.layer = std::string(request.Query("layer"));
   SKIFF_RETURN_IF_ERROR(ParseLogOptions(request, &out.logs));
   for (const auto& [name, value] : request.query) {
     if (name == "command") out.process.command.push_back(value);

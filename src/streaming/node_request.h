@@ -4,6 +4,7 @@
 //   GET /process?…&command=sh&command=-c…&stdin=1&tty=1
 //   GET /port?…&port=80&side=address
 //   GET /stats?node=N
+//   GET /export?…&container=C&layer=DIFF_ID
 //
 // Threads: any.
 #pragma once
@@ -17,12 +18,13 @@
 namespace skiff::streaming {
 
 struct NodeRequest {
-  enum class Kind { kLogs, kProcess, kPort, kStats };
+  enum class Kind { kLogs, kProcess, kPort, kStats, kExport };
   Kind kind = Kind::kLogs;
   std::string node;
   std::string pod_namespace;
   std::string pod;
   std::string container;
+  std::string layer;
   client::LogOptions logs;
   ProcessRequest process;
   uint16_t port = 0;

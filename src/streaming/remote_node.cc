@@ -153,6 +153,15 @@ class RemoteNode final : public client::NodeApi {
     Call(std::move(request), reply_on, std::move(sink), std::move(started));
   }
 
+  void ExportContainer(const std::string& pod_namespace, const std::string& pod_name,
+                       const std::string& container, const std::string& layer, Executor* reply_on,
+                       ProcessSink sink, ProcessStarted started) override {
+    NodeRequest request = RequestFor(NodeRequest::Kind::kExport, pod_namespace, pod_name);
+    request.container = container;
+    request.layer = layer;
+    Call(std::move(request), reply_on, std::move(sink), std::move(started));
+  }
+
   void ReadStats(Executor* reply_on, client::StatsCallback done) override {
     constexpr size_t kLargestSummaryBytes = 16 << 20;
     struct Reading {

@@ -47,6 +47,8 @@ class ImageDownload {
     image.config = json.TextOf("config");
     image.names = {name};
     image.pulled = true;
+    image.digest =
+        ParseReference(json.TextOf("repositoryDigest")).value_or(ImageReference()).digest;
     // Layers are requested by image ID, because the name can move during the download.
     const std::string& id = json.TextOf("id");
     size_t count = 0;

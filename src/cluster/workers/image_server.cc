@@ -58,6 +58,7 @@ class ImageResponse : public std::enable_shared_from_this<ImageResponse> {
       api::JsonValue json = api::JsonValue::Object();
       json.Member("config") = api::JsonValue::String(config);
       json.Member("id") = api::JsonValue::String(image->id);
+      json.Member("repositoryDigest") = api::JsonValue::String(image->repository_digest);
       json.Member("layers") =
           api::JsonValue::Number(static_cast<int64_t>(image->layer_dirs.size()));
       return json.ToString();

@@ -105,6 +105,15 @@ ByteSource ReadFrom(int fd) {
       };
 }
 
+absl::Status WriteAllTo(int fd, absl::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t n = TEMP_FAILURE_RETRY(write(fd, bytes.data(), bytes.size()));
+    if (n < 0) return ErrnoStatus(errno, "write");
+    bytes.remove_prefix(static_cast<size_t>(n));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Decompress(const ByteSource& source, ByteSink sink) {
   std::string head;
   bool ended = false;

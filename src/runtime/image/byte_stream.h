@@ -22,6 +22,8 @@ using ByteSource = std::function<absl::StatusOr<absl::string_view>()>;
 // Reads `fd` from its position; it may be a pipe. The caller keeps the descriptor open.
 ByteSource ReadFrom(int fd);
 
+absl::Status WriteAllTo(int fd, absl::string_view bytes);
+
 // Hands the decompressed content of `source` to `sink`, and stops at the first error of either.
 // The format is detected: gzip (by ISA-L), zstd, xz, bzip2, or none. kInvalidArgument: the
 // compressed data is corrupt or truncated.

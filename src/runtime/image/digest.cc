@@ -55,6 +55,15 @@ std::string DigestOf(absl::string_view bytes) {
   return sha.Finish();
 }
 
+absl::StatusOr<std::string> DigestOfSource(const ByteSource& source) {
+  Sha256 sha;
+  while (true) {
+    SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, source());
+    if (piece.empty()) return sha.Finish();
+    sha.Update(piece);
+  }
+}
+
 absl::StatusOr<std::string> DigestOfFile(const std::string& path) {
   Sha256 sha;
   SKIFF_RETURN_IF_ERROR(ReadChunks(path, [&](absl::string_view chunk) { sha.Update(chunk); }));

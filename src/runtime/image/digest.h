@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "runtime/image/byte_stream.h"
 
 struct evp_md_ctx_st;
 
@@ -25,6 +26,7 @@ class Sha256 {
 };
 
 std::string DigestOf(absl::string_view bytes);
+absl::StatusOr<std::string> DigestOfSource(const ByteSource& source);
 // Reads the file through. Errors name the path.
 absl::StatusOr<std::string> DigestOfFile(const std::string& path);
 

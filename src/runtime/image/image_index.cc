@@ -12,6 +12,7 @@ namespace skiff::runtime {
 namespace {
 
 constexpr size_t kMaxCredentialKeys = 100;
+constexpr absl::string_view kDigestWord = "digest=";
 
 }  // namespace
 
@@ -27,6 +28,8 @@ ImageIndex ImageIndex::Parse(absl::string_view text) {
         entry.alias = true;
       } else if (words[i] == "pulled") {
         entry.pulled = true;
+      } else if (absl::StartsWith(words[i], kDigestWord)) {
+        entry.digest = words[i].substr(kDigestWord.size());
       } else {
         entry.credential_keys.push_back(words[i]);
       }
@@ -40,6 +43,7 @@ std::string ImageIndex::Format() const {
   for (const auto& [name, entry] : names_) {
     absl::StrAppend(&text, name, " ", entry.id, entry.alias ? " alias" : "",
                     entry.pulled ? " pulled" : "");
+    if (!entry.digest.empty()) absl::StrAppend(&text, " ", kDigestWord, entry.digest);
     for (const std::string& key : entry.credential_keys) absl::StrAppend(&text, " ", key);
     text += '\n';
   }
@@ -94,6 +98,7 @@ void ImageIndex::Put(const std::string& name, ImageName entry) {
   }
   stored.alias = stored.alias && entry.alias;
   stored.pulled = stored.pulled && entry.pulled;
+  if (!entry.digest.empty()) stored.digest = entry.digest;
   std::vector<std::string>& keys = stored.credential_keys;
   if (entry.credential_keys.empty()) keys.clear();
   if (keys.empty()) return;

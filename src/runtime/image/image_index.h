@@ -1,7 +1,7 @@
 // The image store's table of names: which image each one means, and where it came from.
 //
-// The file has one line a name: "NAME ID", then the words "alias" and "pulled" if they apply, then
-// the credential keys.
+// The file has one line a name: "NAME ID", then the words "alias", "pulled" and
+// "digest=DIGEST" if they apply, then the credential keys.
 //
 // Threads: a plain value.
 #pragma once
@@ -22,6 +22,7 @@ struct ImageName {
   bool pulled = false;  // False: loaded from a file.
   // Keys of the pull secrets that the registry has accepted. Empty: every pod may use the image.
   std::vector<std::string> credential_keys;
+  std::string digest = {};  // Of the manifest or index that the name resolved to, if known.
 };
 
 class ImageIndex {

@@ -65,6 +65,7 @@ absl::Status NameImage(const ImageManifest& manifest, const LoadRequest& request
       image->names.push_back(absl::StrCat(reference->Name(), ":", reference->tag));
     }
   }
+  if (!manifest.digests.empty()) image->digest = manifest.digests.front();
   if (repositories.empty()) repositories.insert("");
   for (const std::string& repository : repositories) {
     for (const std::string& digest : manifest.digests) {

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
@@ -27,6 +28,24 @@ double FileSystemUsage(const std::string& dir) {
   return 1 - static_cast<double>(disk.f_bavail) / static_cast<double>(disk.f_blocks);
 }
 
+// Marks an error that came before the image's manifest was known.
+constexpr char kUnresolvedPayload[] = "skiff.dev/unresolved";
+
+absl::Status Unresolved(absl::Status error) {
+  error.SetPayload(kUnresolvedPayload, absl::Cord());
+  return error;
+}
+
+// Joins the endpoints' errors, after containerd's words for the last one.
+absl::Status PullFailure(const ImageReference& image, const absl::Status& last,
+                         const std::vector<std::string>& errors) {
+  const absl::Status joined(last.code(), absl::StrJoin(errors, "; "));
+  if (!last.GetPayload(kUnresolvedPayload)) return joined;
+  return Annotate(joined,
+                  absl::StrCat("failed to resolve reference \"", image.Key(), "\"",
+                               absl::IsNotFound(last) ? ": " + image.Key() + ": not found" : ""));
+}
+
 // One attempt to pull an image from one endpoint with one credential.
 class PullAttempt {
  public:
@@ -41,13 +60,15 @@ class PullAttempt {
 
   absl::StatusOr<Image> Run(const PullProgress& progress) {
     const std::string& asked = image_.digest.empty() ? image_.tag : image_.digest;
-    SKIFF_ASSIGN_OR_RETURN(const std::string digest, session_.ResolveDigest(asked, cancellation_));
+    const auto digest = session_.ResolveDigest(asked, cancellation_);
+    if (!digest.ok()) return Unresolved(digest.status());
     std::vector<LayerToFetch> missing;
-    if (digest.empty() || !TakeFromStore(digest)) {
-      SKIFF_ASSIGN_OR_RETURN(const Manifest manifest,
-                             FindManifest(digest.empty() ? asked : digest));
-      SKIFF_ASSIGN_OR_RETURN(missing, ReadConfig(manifest));
+    if (digest->empty() || !TakeFromStore(*digest)) {
+      const auto manifest = FindManifest(digest->empty() ? asked : *digest);
+      if (!manifest.ok()) return Unresolved(manifest.status());
+      SKIFF_ASSIGN_OR_RETURN(missing, ReadConfig(*manifest));
     }
+    result_.digest = result_.aliases.front().substr(image_.Name().size() + 1);
     SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<Staging> staging, store_->NewStaging());
     SKIFF_RETURN_IF_ERROR(
         FetchLayers(&session_, std::move(missing), *staging, progress, cancellation_));
@@ -192,8 +213,12 @@ absl::StatusOr<Image> ImagePuller::PullFromAny(const ImageReference& image,
     if (!absl::IsNotFound(copied.status())) return copied;
   }
   if (request.cluster_only) return store_->Find(request.image);
+  if (image.registry == kClusterRegistry) {
+    return absl::NotFoundError(absl::StrCat(
+        image.Key(), ": not found: no server of this cluster has it; build or save it again"));
+  }
   std::vector<std::string> errors;
-  absl::StatusCode code = absl::StatusCode::kUnavailable;
+  absl::Status last = absl::UnavailableError("");
   for (RegistryEndpoint& endpoint : EndpointsFor(config_, image)) {
     absl::StatusOr<Image> result = PullFrom(endpoint, image, request, cancellation);
     // A TLS server answers plain HTTP with status 400, or hangs up.
@@ -203,18 +228,20 @@ absl::StatusOr<Image> ImagePuller::PullFromAny(const ImageReference& image,
       endpoint.url.insert(4, "s");
       result = PullFrom(endpoint, image, request, cancellation);
     }
-    code = result.status().code();
+    last = result.status();
+    const absl::StatusCode code = last.code();
     // No other endpoint would mend these.
     if (result.ok() || code == absl::StatusCode::kCancelled || code == absl::StatusCode::kAborted ||
         code == absl::StatusCode::kResourceExhausted) {
       return result;
     }
-    errors.push_back(absl::StrCat(endpoint.url, ": ", result.status().message(),
-                                  code == absl::StatusCode::kUnauthenticated
-                                      ? " (name its CA in the --registries file)"
-                                      : ""));
+    errors.push_back(absl::StrCat(
+        endpoint.url, ": ", result.status().message(),
+        code == absl::StatusCode::kUnauthenticated
+            ? " (tls: failed to verify certificate: x509; name its CA in the --registries file)"
+            : ""));
   }
-  return absl::Status(code, absl::StrJoin(errors, "; "));
+  return PullFailure(image, last, errors);
 }
 
 absl::StatusOr<Image> ImagePuller::PullFrom(const RegistryEndpoint& endpoint,

@@ -18,6 +18,9 @@
 
 namespace skiff::runtime {
 
+// The host in the names of built and saved images. It is never contacted.
+inline constexpr char kClusterRegistry[] = "skiff.local";
+
 struct PullRequest {
   std::string image;
   // From the pod's pull secrets. They are tried in order, and then the node's own.
@@ -50,6 +53,7 @@ class ImagePuller {
   void SetClusterSource(ClusterImageSource source) { cluster_source_ = std::move(source); }
 
   ImageStore* store() const { return store_; }
+  const RegistryConfig& config() const { return config_; }
 
  private:
   struct Flight;

@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/image_reference.h"
 #include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -117,6 +118,20 @@ void DescribeNames(const ImageIndex& index, Image* image) {
   if (open_to_all) image->credential_keys.clear();
 }
 
+std::string RepositoryDigestOf(const std::string& name, const ImageName& entry,
+                               const Image& image) {
+  const auto reference = ParseReference(name);
+  if (!reference.ok() || IsSha256Digest(name)) return "";
+  if (!reference->digest.empty()) return reference->Key();
+  const std::string prefix = reference->Name() + "@";
+  if (!entry.digest.empty()) return prefix + entry.digest;
+  // Earlier versions recorded the digests of an image, but not which one a tag resolved to.
+  for (const std::string& digest : image.digests) {
+    if (digest.starts_with(prefix)) return digest;
+  }
+  return "";
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ImageStore>> ImageStore::Open(std::string dir) {
@@ -210,10 +225,12 @@ absl::StatusOr<std::vector<Image>> ImageStore::Commit(const Staging& staging,
   absl::Status status;
   for (const NewImage& image : images) {
     if (status.ok()) status = Publish(staging, image);
-    ImageName entry{DigestOf(image.config), false, image.pulled, image.credential_keys};
+    ImageName entry{DigestOf(image.config), false, image.pulled, image.credential_keys,
+                    image.digest};
     for (const std::string& name : image.names) index.Put(name, entry);
     if (image.names.empty()) index.Put(entry.id, entry);
     entry.alias = true;
+    entry.digest.clear();
     for (const std::string& alias : image.aliases) index.Put(alias, entry);
   }
   if (const std::string text = index.Format(); status.ok() && text != before.Format()) {
@@ -273,6 +290,7 @@ absl::StatusOr<Image> ImageStore::Find(absl::string_view reference) const {
   const ImageName& entry = index.names().at(names[0]);
   SKIFF_ASSIGN_OR_RETURN(Image image, ReadImage(index, entry.id));
   if (names.size() == 1) image.pulled = entry.pulled;
+  image.repository_digest = RepositoryDigestOf(names[0], entry, image);
   return image;
 }
 

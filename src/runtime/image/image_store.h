@@ -46,6 +46,8 @@ struct Image {
   bool pulled = false;
   // Keys of the pull secrets with which it was pulled. Empty: every pod may use it.
   std::set<std::string> credential_keys;
+  // "REPOSITORY@DIGEST" for the name by which it was found. Empty if it never had a manifest.
+  std::string repository_digest;
 };
 
 // An image to be published. Its layers are in the store or in the Staging.
@@ -56,6 +58,7 @@ struct NewImage {
   std::vector<std::string> aliases;  // "NAME@DIGEST"
   bool pulled = false;
   std::vector<std::string> credential_keys;
+  std::string digest;  // Of its outermost manifest or index; may be empty.
 };
 
 class ImageStore {
@@ -96,6 +99,7 @@ class ImageStore {
   // The steps of a load or pull.
   absl::StatusOr<std::unique_ptr<Staging>> NewStaging();
   bool HasLayer(const std::string& diff_id) const;
+  std::string LayerPath(const std::string& digest) const;
   absl::StatusOr<std::string> ReadConfig(const std::string& id) const;
   // Publishes all of the images or none. kAborted: a layer was removed meanwhile; start again.
   absl::StatusOr<std::vector<Image>> Commit(const Staging& staging,
@@ -108,7 +112,6 @@ class ImageStore {
   absl::StatusOr<ImageIndex> ReadIndex() const;
   absl::StatusOr<Image> ReadImage(const ImageIndex& index, const std::string& id) const;
   std::string ConfigPath(const std::string& id) const;
-  std::string LayerPath(const std::string& digest) const;
   absl::Status Publish(const Staging& staging, const NewImage& image);
   // Edits the names under the lock, then deletes what is no longer needed. `edit` is given the ids
   // of the images that containers use.

@@ -46,12 +46,6 @@ timespec ModificationTimeOf(archive_entry* entry) {
   return {archive_entry_mtime(entry), archive_entry_mtime_nsec(entry)};
 }
 
-// An image must not speak to overlayfs or to the host's security modules.
-bool IsImageXattr(absl::string_view name) {
-  return name == "security.capability" || absl::StartsWith(name, "system.posix_acl_") ||
-         (absl::StartsWith(name, "user.") && !absl::StartsWith(name, "user.overlay."));
-}
-
 absl::Status MarkOpaque(int dir) {
   if (fsetxattr(dir, OverlayXattr("opaque").c_str(), "y", 1, 0) == 0) return absl::OkStatus();
   return ErrnoStatus(errno, "mark the directory opaque");
@@ -337,14 +331,21 @@ class Unpacker {
 
 }  // namespace
 
+// An image must not speak to overlayfs or to the host's security modules.
+bool IsImageXattr(absl::string_view name) {
+  return name == "security.capability" || absl::StartsWith(name, "system.posix_acl_") ||
+         (absl::StartsWith(name, "user.") && !absl::StartsWith(name, "user.overlay."));
+}
+
 absl::StatusOr<UnpackedLayer> UnpackLayer(const ByteSource& tar, const std::string& dir,
-                                          const TarProgress& progress) {
+                                          const TarProgress& progress, const EntryFilter& filter) {
   UniqueFd root(open(dir.c_str(), O_DIRECTORY | O_CLOEXEC));
   if (!root.valid()) return ErrnoStatus(errno, dir);
   UnpackedLayer layer;
   Unpacker unpacker(std::move(root), &layer);
   const auto add = [&](archive* reader, archive_entry* entry) {
-    return unpacker.Add(reader, entry);
+    const absl::StatusOr<bool> wanted = filter ? filter(entry) : true;
+    return wanted.value_or(false) ? unpacker.Add(reader, entry) : wanted.status();
   };
   SKIFF_RETURN_IF_ERROR(AsFileOwner([&]() -> absl::Status {
     SKIFF_ASSIGN_OR_RETURN(layer.diff_id, ReadTar(tar, progress, add));

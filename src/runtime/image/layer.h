@@ -18,6 +18,12 @@ struct UnpackedLayer {
   std::set<std::string> implicit_dirs;
 };
 
+// Whether a layer keeps an extended attribute of that name.
+bool IsImageXattr(absl::string_view name);
+
+// May change an entry before it is unpacked. Returns false to leave it out.
+using EntryFilter = std::function<absl::StatusOr<bool>(archive_entry* entry)>;
+
 // Unpacks `tar` into the existing, empty directory `dir`. Whiteouts become overlayfs's own: a
 // character device 0/0 for `.wh.NAME`, the xattr trusted.overlay.opaque for `.wh..wh..opq`
 // (OCI image layer specification; Documentation/filesystems/overlayfs.rst). The result does not
@@ -27,6 +33,7 @@ struct UnpackedLayer {
 // An entry whose name leaves the root by `..` is refused. kInvalidArgument: refused, truncated or
 // not a tar, naming the entry. What was written until then stays for the caller to remove.
 absl::StatusOr<UnpackedLayer> UnpackLayer(const ByteSource& tar, const std::string& dir,
-                                          const TarProgress& progress);
+                                          const TarProgress& progress,
+                                          const EntryFilter& filter = nullptr);
 
 }  // namespace skiff::runtime

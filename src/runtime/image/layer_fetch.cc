@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
 
@@ -18,19 +19,6 @@ constexpr int64_t kAlwaysAllowedBytes = int64_t{1} << 30;
 constexpr int64_t kMaxExpansion = 100;
 // A pull leaves this much, or a twentieth of a small disk, to the API store and to running pods.
 constexpr uint64_t kDiskReserveBytes = 256 << 20;
-
-absl::Status CheckDiskReserve(const std::string& dir) {
-  struct statvfs disk {};
-  if (statvfs(dir.c_str(), &disk) != 0) return absl::OkStatus();
-  const uint64_t reserve =
-      std::min<uint64_t>(kDiskReserveBytes, disk.f_blocks * disk.f_frsize / 20);
-  if (disk.f_bavail * disk.f_frsize >= reserve && disk.f_favail >= disk.f_files / 100) {
-    return absl::OkStatus();
-  }
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "no space left on device: less than ", reserve >> 20,
-      " MiB or 1% of the inodes are free; free some space, or run `skiff image prune`"));
-}
 
 absl::Status FetchLayer(RegistrySession* session, const LayerToFetch& layer, const Staging& staging,
                         const PullProgress& progress, http::Cancellation* parent) {
@@ -72,6 +60,43 @@ absl::Status FetchLayer(RegistrySession* session, const LayerToFetch& layer, con
 }
 
 }  // namespace
+
+absl::Status CheckDiskReserve(const std::string& dir) {
+  struct statvfs disk {};
+  if (statvfs(dir.c_str(), &disk) != 0) return absl::OkStatus();
+  const uint64_t reserve =
+      std::min<uint64_t>(kDiskReserveBytes, disk.f_blocks * disk.f_frsize / 20);
+  if (disk.f_bavail * disk.f_frsize >= reserve && disk.f_favail >= disk.f_files / 100) {
+    return absl::OkStatus();
+  }
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "no space left on device: less than ", reserve >> 20,
+      " MiB or 1% of the inodes are free; free some space, or run `skiff image prune`"));
+}
+
+PullProgress SummarizedProgress(absl::Duration interval,
+                                std::function<void(const std::string&)> report) {
+  struct Totals {
+    Mutex mutex;
+    std::map<std::string, LayerProgress> layers;
+    absl::Duration reported = SystemClock().Monotonic();
+  };
+  return [totals = std::make_shared<Totals>(), interval,
+          report = std::move(report)](const LayerProgress& layer) {
+    const MutexLock lock(&totals->mutex);
+    totals->layers[layer.digest] = layer;
+    const absl::Duration now = SystemClock().Monotonic();
+    if (now - totals->reported < interval) return;
+    totals->reported = now;
+    double received = 0;
+    double total = 0;
+    for (const auto& [digest, each] : totals->layers) {
+      received += static_cast<double>(each.received_bytes) / (1 << 20);
+      total += static_cast<double>(each.total_bytes) / (1 << 20);
+    }
+    report(absl::StrFormat("downloaded %.1f of %.1f MiB", received, total));
+  };
+}
 
 absl::Status FetchLayers(RegistrySession* session, std::vector<LayerToFetch> layers,
                          const Staging& staging, const PullProgress& progress,

@@ -27,6 +27,14 @@ struct LayerProgress {
 // Is called on the downloading threads, several at once.
 using PullProgress = std::function<void(const LayerProgress&)>;
 
+// Returns a PullProgress that calls `report` with a text such as "downloaded 1.5 of 20.0 MiB", one
+// call at a time and at most once in `interval`.
+PullProgress SummarizedProgress(absl::Duration interval,
+                                std::function<void(const std::string&)> report);
+
+// kResourceExhausted if the file system of `dir` has no room left for images.
+absl::Status CheckDiskReserve(const std::string& dir);
+
 // Unpacks the layers into `staging`. The first failure stops the others. `progress` may be empty.
 // kResourceExhausted: the disk is full, or nearly; kOutOfRange: a layer expands beyond its limit;
 // and the errors of RegistrySession and Staging.

@@ -13,6 +13,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/read_file.h"
 #include "base/status.h"
@@ -145,6 +146,49 @@ std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::st
   if (entry.paths.empty() || !S_ISREG(entry.info.st_mode)) return "";
   return ReadFilePrefix(entry.paths[0],
                         std::min(max_bytes, static_cast<size_t>(entry.info.st_size)));
+}
+
+absl::StatusOr<LayeredPath> ResolveLayeredPath(const std::vector<std::string>& layer_dirs,
+                                               absl::string_view path) {
+  std::vector<StackedEntry> entries = {StackedRoot(layer_dirs)};
+  entries.back().info.st_mode = S_IFDIR;
+  std::vector<std::string> names;
+  std::deque<std::string> rest = absl::StrSplit(path, '/');
+  for (int links = 0; !rest.empty();) {
+    const std::string name = std::move(rest.front());
+    rest.pop_front();
+    if (name == ".." && !names.empty()) {
+      entries.pop_back();
+      names.pop_back();
+    }
+    if (name.empty() || name == "." || name == "..") continue;
+    if (!entries.back().paths.empty() && !S_ISDIR(entries.back().info.st_mode)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("/", absl::StrJoin(names, "/"), " is not a directory in the image"));
+    }
+    StackedEntry entry = StackedChild(entries.back(), name);
+    if (!S_ISLNK(entry.info.st_mode)) {
+      entries.push_back(std::move(entry));
+      names.push_back(name);
+      continue;
+    }
+    if (++links > kMaxSymlinks) {
+      return absl::InvalidArgumentError(absl::StrCat(path, ": too many levels of symbolic links"));
+    }
+    std::error_code error;
+    const std::string target = std::filesystem::read_symlink(entry.paths[0], error);
+    if (target.starts_with('/')) {
+      entries.resize(1);
+      names.clear();
+    }
+    const std::vector<std::string> parts = absl::StrSplit(target, '/');
+    rest.insert(rest.begin(), parts.begin(), parts.end());
+  }
+  const mode_t mode = entries.back().info.st_mode;
+  using Kind = LayeredPath::Kind;
+  return LayeredPath{absl::StrJoin(names, "/"), mode == 0       ? Kind::kMissing
+                                                : S_ISDIR(mode) ? Kind::kDirectory
+                                                                : Kind::kOther};
 }
 
 absl::StatusOr<bool> BuildParentsLayer(const std::vector<std::string>& layer_dirs,

@@ -37,6 +37,15 @@ StackedEntry FindStacked(const std::vector<std::string>& layer_dirs, absl::strin
 std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::string_view path,
                             size_t max_bytes);
 
+struct LayeredPath {
+  std::string path;  // Without symbolic links and without a leading slash; "" is the root.
+  enum class Kind { kMissing, kDirectory, kOther } kind = Kind::kMissing;
+};
+// Resolves `path` as a container would, also where its end does not exist yet. kInvalidArgument: a
+// file is in the way, or the links form a loop. Without root, call it within AsFileOwner.
+absl::StatusOr<LayeredPath> ResolveLayeredPath(const std::vector<std::string>& layer_dirs,
+                                               absl::string_view path);
+
 // A directory that a layer only implies keeps the owner and mode that it has below, but overlayfs
 // shows those of the highest layer. This makes `dir` a layer of such directories with the right
 // attributes, to be stacked on top. The implicit directories of a layer are read from

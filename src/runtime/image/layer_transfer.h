@@ -7,26 +7,25 @@
 // Threads: one at a time for each packer. Everything blocks on disk.
 #pragma once
 
-#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "runtime/image/staging.h"
+#include "runtime/image/tree_packer.h"
 
 namespace skiff::runtime {
 
 // Produces the tar of one of Image::layer_dirs piece by piece, followed by an end mark.
 class LayerPacker {
  public:
-  explicit LayerPacker(const std::string& layer_dir);
-  ~LayerPacker();
+  explicit LayerPacker(const std::string& layer_dir) : packer_(layer_dir) {}
 
   // Returns the next few hundred KiB, or "" at the end.
   absl::StatusOr<std::string> Next();
 
  private:
-  class State;
-  const std::unique_ptr<State> state_;
+  TreePacker packer_;
+  bool ended_ = false;
 };
 
 // Adds the output of a LayerPacker, in the file `fd`, to `staging` as the layer `diff_id`.

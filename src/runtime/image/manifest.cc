@@ -78,6 +78,8 @@ const std::map<std::string, std::string>& KernelArchitectures() {
 
 }  // namespace
 
+Platform NativePlatform() { return {"linux", std::string(kNativeArchitecture), ""}; }
+
 std::string Platform::ToString() const {
   return absl::StrCat(os.empty() ? "linux" : os, "/", architecture, variant.empty() ? "" : "/",
                       variant);
@@ -154,7 +156,8 @@ absl::Status NoMatchingPlatform(const std::vector<Platform>& offered) {
       "no match for platform linux/", kNativeArchitecture, ", which this machine is",
       names.empty() ? ": it holds no container image"
                     : absl::StrCat(": the image is for ", absl::StrJoin(names, ", "),
-                                   "; build it with --platform linux/", kNativeArchitecture)));
+                                   "; build it with --platform linux/", kNativeArchitecture),
+      " (no match for platform in manifest)"));
 }
 
 absl::StatusOr<ImageLayers> ParseImageLayers(const std::string& config, size_t layer_count) {

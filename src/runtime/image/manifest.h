@@ -24,6 +24,8 @@ struct Platform {
   std::optional<int> Rank() const;
 };
 
+Platform NativePlatform();
+
 struct Descriptor {
   std::string media_type;
   std::string digest;  // "sha256:" and 64 digits, except in an index, where any text may stand.

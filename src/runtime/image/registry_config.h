@@ -28,7 +28,8 @@ struct RegistryCredential {
 struct RegistryConfig {
   struct Mirror {
     std::vector<std::string> endpoints;
-    // Regular expression and replacement ("$1") for the repository; the first match applies.
+    // Regular expression and replacement ("$1", "${name}") for the repository. The first pair that
+    // changes it applies.
     std::vector<std::pair<std::string, std::string>> rewrites;
   };
   struct Host {
@@ -52,10 +53,15 @@ struct RegistryEndpoint {
   bool is_upstream = false;  // It is the registry that the image names; pull secrets go only there.
   bool may_need_tls = false;  // Plain HTTP is a guess, made because the host is loopback.
   RegistryConfig::Host settings;
+  // By HOST[:PORT], for another registry to which this one redirects.
+  std::map<std::string, RegistryCredential> other_credentials;
 };
 
 // Returns the mirrors in order, then the registry itself.
 std::vector<RegistryEndpoint> EndpointsFor(const RegistryConfig& config,
                                            const ImageReference& image);
+
+// Returns the registry itself, with the scheme under which it is listed as its own mirror.
+RegistryEndpoint PushEndpointFor(const RegistryConfig& config, const ImageReference& image);
 
 }  // namespace skiff::runtime

@@ -19,6 +19,7 @@ namespace skiff::runtime {
 namespace {
 
 constexpr size_t kMaxManifestBytes = 4 << 20;
+constexpr size_t kSlowestUploadRate = 16 << 10;  // Bytes a second.
 constexpr int kMaxRedirects = 10;
 constexpr int kMaxAttempts = 3;  // In a row without progress.
 constexpr absl::Duration kStallTimeout = absl::Seconds(60);
@@ -47,17 +48,99 @@ std::string RegistryMessage(const std::string& body) {
   return out;
 }
 
+// "503 Service Unavailable"
+std::string StatusLine(int status) {
+  static constexpr std::pair<int, const char*> kPhrases[] = {
+      {400, "Bad Request"},
+      {401, "Unauthorized"},
+      {402, "Payment Required"},
+      {403, "Forbidden"},
+      {404, "Not Found"},
+      {405, "Method Not Allowed"},
+      {406, "Not Acceptable"},
+      {407, "Proxy Authentication Required"},
+      {408, "Request Timeout"},
+      {409, "Conflict"},
+      {410, "Gone"},
+      {412, "Precondition Failed"},
+      {413, "Request Entity Too Large"},
+      {416, "Requested Range Not Satisfiable"},
+      {429, "Too Many Requests"},
+      {500, "Internal Server Error"},
+      {501, "Not Implemented"},
+      {502, "Bad Gateway"},
+      {503, "Service Unavailable"},
+      {504, "Gateway Timeout"},
+      {507, "Insufficient Storage"}};
+  for (const auto& [code, phrase] : kPhrases) {
+    if (code == status) return absl::StrCat(status, " ", phrase);
+  }
+  return absl::StrCat(status);
+}
+
+// Clients tell an outage from a wrong name by containerd's phrases, so each error has them.
 absl::Status RegistryError(const http::ClientResponse& response) {
   const std::string message = RegistryMessage(response.body);
-  const std::string text =
-      absl::StrCat("status ", response.status, message.empty() ? "" : ": ", message);
-  if (response.status == 404) return absl::NotFoundError("not found: " + text);
-  if (response.status == 400) return absl::UnimplementedError(text);
-  if (response.status == 429) return absl::UnavailableError("too many requests: " + text);
-  if (response.status != 401 && response.status != 403) return absl::UnavailableError(text);
+  const std::string detail = message.empty() ? "" : ": " + message;
+  const std::string line = StatusLine(response.status);
+  const std::string text = absl::StrCat("status ", response.status, detail, " (", line);
+  switch (response.status) {
+    case 400:
+      return absl::UnimplementedError(absl::StrCat("unexpected status ", line, detail));
+    case 401:
+    case 403:
+      return absl::PermissionDeniedError(absl::StrCat(
+          "access denied: ", text,
+          ": pull access denied, repository does not exist or may require authorization; check "
+          "the image's name, and the credentials in imagePullSecrets or --registries)"));
+    case 404:
+      return absl::NotFoundError(absl::StrCat("not found: ", text, ")"));
+    case 429:
+      return absl::UnavailableError(
+          absl::StrCat("too many requests: ", text, ": toomanyrequests)"));
+    default:
+      return absl::UnavailableError(absl::StrCat("unexpected status ", line, detail));
+  }
+}
+
+absl::Status UploadError(const http::ClientResponse& response) {
+  if (response.status != 401 && response.status != 403) return RegistryError(response);
   return absl::PermissionDeniedError(absl::StrCat(
-      "access denied: ", text,
-      " (check the image's name, and the credentials in imagePullSecrets or --registries)"));
+      "push access denied: ", StatusLine(response.status), ": ", RegistryMessage(response.body),
+      " (log in, or give credentials in --registries)"));
+}
+
+// Adds Go's words for a network error to libcurl's.
+absl::Status WithGoPhrase(const absl::Status& error) {
+  if (absl::IsDeadlineExceeded(error)) return Annotate(error, "i/o timeout");
+  if (absl::StartsWith(error.message(), "Could not resolve"))
+    return Annotate(error, "no such host");
+  return error;
+}
+
+// Calls `send` for the request and for each redirect, with the origin of its URL.
+absl::StatusOr<http::ClientResponse> FollowRedirects(
+    http::ClientRequest request,
+    absl::FunctionRef<absl::StatusOr<http::ClientResponse>(const http::ClientRequest&,
+                                                           const http::UrlOrigin&)>
+        send) {
+  for (int redirects = 0; redirects <= kMaxRedirects; ++redirects) {
+    SKIFF_ASSIGN_OR_RETURN(const http::UrlOrigin origin, http::OriginOf(request.url));
+    auto response = send(request, origin);
+    if (!response.ok()) return redirects > 0 ? Annotate(response.status(), origin.host) : response;
+    const std::string location = response->Header("Location");
+    // The body of a POST holds a credential.
+    if (response->status / 100 != 3 || location.empty() || !request.body.empty()) {
+      // The location of an upload is relative to the URL that answered.
+      for (auto& [name, value] : response->headers) {
+        if (!absl::EqualsIgnoreCase(name, "Location")) continue;
+        value = http::ResolveUrl(request.url, value).value_or(value);
+      }
+      return response;
+    }
+    SKIFF_ASSIGN_OR_RETURN(request.url, http::ResolveUrl(request.url, location));
+  }
+  return absl::InvalidArgumentError(absl::StrCat("stopped after ", kMaxRedirects, " redirects"));
 }
 
 // Prefers a Bearer challenge where there are several.
@@ -93,9 +176,9 @@ std::string BasicAuthorization(const RegistryCredential& credential) {
 // Passwords go by GET, because some token services refuse the OAuth 2 POST that an identity token
 // needs.
 http::ClientRequest TokenRequest(std::map<std::string, std::string> challenge,
-                                 const std::string& repository,
+                                 const std::string& default_scope,
                                  const RegistryCredential& credential) {
-  if (challenge["scope"].empty()) challenge["scope"] = "repository:" + repository + ":pull";
+  if (challenge["scope"].empty()) challenge["scope"] = default_scope;
   std::string form = "scope=" + PercentEncode(challenge["scope"], kUnreserved);
   if (!challenge["service"].empty()) {
     form += "&service=" + PercentEncode(challenge["service"], kUnreserved);
@@ -168,9 +251,11 @@ absl::Status CheckReceivedDigest(const std::string& got, const std::string& expe
 
 }  // namespace
 
-RegistrySession::RegistrySession(RegistryEndpoint endpoint, RegistryCredential credential)
+RegistrySession::RegistrySession(RegistryEndpoint endpoint, RegistryCredential credential,
+                                 bool for_push)
     : endpoint_(std::move(endpoint)),
       credential_(std::move(credential)),
+      for_push_(for_push),
       client_(RegistryClientOptions(endpoint_)) {}
 
 http::ClientRequest RegistrySession::RequestFor(absl::string_view kind,
@@ -187,47 +272,66 @@ http::ClientRequest RegistrySession::RequestFor(absl::string_view kind,
   return request;
 }
 
-RegistrySession::Response RegistrySession::SendFollowing(http::ClientRequest request,
-                                                         const std::string& authorization,
-                                                         const http::BodyStream& stream,
-                                                         http::Cancellation* cancellation,
-                                                         bool* elsewhere) {
-  SKIFF_ASSIGN_OR_RETURN(const http::UrlOrigin first, http::OriginOf(request.url));
-  for (int redirects = 0; redirects <= kMaxRedirects; ++redirects) {
-    SKIFF_ASSIGN_OR_RETURN(const http::UrlOrigin origin, http::OriginOf(request.url));
-    *elsewhere = origin != first;
-    http::ClientRequest hop = request;
-    if (!*elsewhere && !authorization.empty()) {
-      hop.headers.emplace_back("Authorization", authorization);
-    }
-    Response response = client_.Do(std::move(hop), stream, cancellation);
-    if (absl::IsResourceExhausted(response.status())) {
-      return absl::InvalidArgumentError(response.status().message());
-    }
-    if (!response.ok()) return redirects > 0 ? Annotate(response.status(), origin.host) : response;
-    const std::string location = response->Header("Location");
-    // The body of a POST holds a credential.
-    if (response->status / 100 != 3 || location.empty() || !request.body.empty()) return response;
-    SKIFF_ASSIGN_OR_RETURN(request.url, http::ResolveUrl(request.url, location));
+RegistrySession::Response RegistrySession::Send(http::ClientRequest request,
+                                                const std::string& authorization,
+                                                const http::BodyStream& stream,
+                                                http::Cancellation* cancellation) {
+  if (!authorization.empty()) request.headers.emplace_back("Authorization", authorization);
+  Response response = client_.Do(std::move(request), stream, cancellation);
+  if (absl::IsResourceExhausted(response.status())) {
+    return absl::InvalidArgumentError(response.status().message());
   }
-  return absl::InvalidArgumentError(absl::StrCat("stopped after ", kMaxRedirects, " redirects"));
+  if (!response.ok()) return WithGoPhrase(response.status());
+  return response;
 }
 
-absl::StatusOr<std::string> RegistrySession::AnswerChallenge(http::Cancellation* cancellation) {
-  if (absl::StartsWithIgnoreCase(challenge_, "Basic")) return BasicAuthorization(credential_);
-  if (!credential_.registry_token.empty()) return "Bearer " + credential_.registry_token;
-  const http::ClientRequest request =
-      TokenRequest(ChallengeParameters(challenge_), endpoint_.repository, credential_);
-  const std::string basic = request.body.empty() ? BasicAuthorization(credential_) : "";
-  const std::string context = "token service " + request.url.substr(0, request.url.find('?'));
-  if (absl::StartsWith(endpoint_.url, "https:") && (!basic.empty() || !request.body.empty()) &&
-      !absl::StartsWithIgnoreCase(request.url, "https:")) {
+RegistrySession::Login& RegistrySession::LoginAt(const http::UrlOrigin& origin) {
+  const std::string address = absl::StrCat(origin.host, ":", origin.port);
+  const auto [entry, is_new] = logins_.try_emplace(absl::StrCat(origin.scheme, "://", address));
+  Login& login = entry->second;
+  if (!is_new) return login;
+  login.has_tls = origin.scheme == "https";
+  if (http::OriginOf(endpoint_.url).value_or(http::UrlOrigin()) == origin) {
+    login.credential = credential_;
+  } else if (login.has_tls || !absl::StartsWith(endpoint_.url, "https:")) {
+    const bool default_port = origin.port == (login.has_tls ? "443" : "80");
+    const auto& others = endpoint_.other_credentials;
+    auto found = others.find(address);
+    if (found == others.end() && default_port) found = others.find(CanonicalRegistry(origin.host));
+    if (found != others.end()) login.credential = found->second;
+  }
+  return login;
+}
+
+absl::Status RegistrySession::AnswerChallenge(Login* login, http::Cancellation* cancellation) {
+  const RegistryCredential& credential = login->credential;
+  const bool is_basic = absl::StartsWithIgnoreCase(login->challenge, "Basic");
+  if (is_basic || !credential.registry_token.empty()) {
+    login->authorization =
+        is_basic ? BasicAuthorization(credential) : "Bearer " + credential.registry_token;
+    return absl::OkStatus();
+  }
+  const http::ClientRequest request = TokenRequest(
+      ChallengeParameters(login->challenge),
+      absl::StrCat("repository:", endpoint_.repository, for_push_ ? ":pull,push" : ":pull"),
+      credential);
+  const std::string basic = request.body.empty() ? BasicAuthorization(credential) : "";
+  const bool anonymous = basic.empty() && request.body.empty();
+  const std::string context =
+      absl::StrCat("failed to authorize: failed to fetch ", anonymous ? "anonymous" : "oauth",
+                   " token: token service ", request.url.substr(0, request.url.find('?')));
+  if (login->has_tls && !anonymous && !absl::StartsWithIgnoreCase(request.url, "https:")) {
     return absl::InvalidArgumentError(context + ": credentials are not sent without TLS");
   }
-  bool elsewhere = false;
-  const Response response = SendFollowing(request, basic, {}, cancellation, &elsewhere);
+  const http::UrlOrigin service = http::OriginOf(request.url).value_or(http::UrlOrigin());
+  const Response response =
+      FollowRedirects(request, [&](const http::ClientRequest& hop, const http::UrlOrigin& origin) {
+        return Send(hop, origin == service ? basic : "", {}, cancellation);
+      });
   if (!response.ok()) return Annotate(response.status(), context);
-  if (response->status != 200) return Annotate(RegistryError(*response), context);
+  if (response->status != 200) {
+    return Annotate(for_push_ ? UploadError(*response) : RegistryError(*response), context);
+  }
   simdjson::dom::parser parser;
   const auto root = parser.parse(response->body);
   std::string_view token;
@@ -237,38 +341,52 @@ absl::StatusOr<std::string> RegistrySession::AnswerChallenge(http::Cancellation*
   }
   int64_t seconds = 0;
   if (root["expires_in"].get(seconds) != simdjson::SUCCESS || seconds <= 0) seconds = 60;
-  expires_ = clock_.Monotonic() + absl::Seconds(seconds) * 0.8;
-  return "Bearer " + std::string(token);
+  login->expires = clock_.Monotonic() + absl::Seconds(seconds) * 0.8;
+  login->authorization = "Bearer " + std::string(token);
+  return absl::OkStatus();
 }
 
-RegistrySession::Response RegistrySession::SendAuthorized(const http::ClientRequest& request,
-                                                          const http::BodyStream& stream,
-                                                          http::Cancellation* cancellation) {
+RegistrySession::Response RegistrySession::SendToOrigin(const http::ClientRequest& request,
+                                                        const http::UrlOrigin& origin,
+                                                        const http::BodyStream& stream,
+                                                        http::Cancellation* cancellation) {
   std::string used;
   {
     const MutexLock lock(&mutex_);
-    if (clock_.Monotonic() >= expires_) {
-      SKIFF_ASSIGN_OR_RETURN(authorization_, AnswerChallenge(cancellation));
+    Login& login = LoginAt(origin);
+    if (clock_.Monotonic() >= login.expires) {
+      SKIFF_RETURN_IF_ERROR(AnswerChallenge(&login, cancellation));
     }
-    used = authorization_;
+    used = login.authorization;
   }
-  bool elsewhere = false;
-  Response response = SendFollowing(request, used, stream, cancellation, &elsewhere);
-  if (!response.ok() || elsewhere) return response;
+  Response response = Send(request, used, stream, cancellation);
+  if (!response.ok()) return response;
   // ECR Public answers 400 to an expired token.
   const bool stale = response->status == 400 && absl::StartsWith(used, "Bearer ");
   if (response->status != 401 && !stale) return response;
   {
     const MutexLock lock(&mutex_);
-    if (std::string challenge = ChallengeOf(*response); !challenge.empty()) challenge_ = challenge;
-    if (challenge_.empty()) return response;
-    if (authorization_ == used) {  // Otherwise another download has renewed it already.
-      SKIFF_ASSIGN_OR_RETURN(authorization_, AnswerChallenge(cancellation));
+    Login& login = LoginAt(origin);
+    if (std::string challenge = ChallengeOf(*response); !challenge.empty()) {
+      login.challenge = challenge;
     }
-    if (authorization_ == used) return response;
-    used = authorization_;
+    if (login.challenge.empty()) return response;
+    if (login.authorization == used) {  // Otherwise another download has renewed it already.
+      SKIFF_RETURN_IF_ERROR(AnswerChallenge(&login, cancellation));
+    }
+    if (login.authorization == used) return response;
+    used = login.authorization;
   }
-  return SendFollowing(request, used, stream, cancellation, &elsewhere);
+  return Send(request, used, stream, cancellation);
+}
+
+RegistrySession::Response RegistrySession::SendAuthorized(const http::ClientRequest& request,
+                                                          const http::BodyStream& stream,
+                                                          http::Cancellation* cancellation) {
+  return FollowRedirects(request,
+                         [&](const http::ClientRequest& hop, const http::UrlOrigin& origin) {
+                           return SendToOrigin(hop, origin, stream, cancellation);
+                         });
 }
 
 RegistrySession::Response RegistrySession::SendWithRetries(const http::ClientRequest& request,
@@ -344,6 +462,47 @@ absl::Status RegistrySession::GetBlob(const Descriptor& blob,
     if (!cancellation->Sleep(kFirstRetryDelay * failures)) return PullCancelled();
   }
   return CheckReceivedDigest(download.sha.Finish(), blob.digest);
+}
+
+absl::StatusOr<bool> RegistrySession::PutBlob(const std::string& digest, absl::string_view content,
+                                              http::Cancellation* cancellation) {
+  http::ClientRequest request = RequestFor("blobs", digest);
+  request.method = "HEAD";
+  SKIFF_ASSIGN_OR_RETURN(const http::ClientResponse present,
+                         SendWithRetries(request, {}, cancellation));
+  if (present.status == 200) return false;
+  request = RequestFor("blobs", "uploads/");
+  request.method = "POST";
+  SKIFF_ASSIGN_OR_RETURN(const http::ClientResponse begun,
+                         SendWithRetries(request, {}, cancellation));
+  if (begun.status != 202) return UploadError(begun);
+  // One PUT, because several large registries do not accept chunks.
+  const std::string location = begun.Header("Location");
+  if (location.empty()) return absl::InvalidArgumentError("the registry names no upload location");
+  request.method = "PUT";
+  request.url = absl::StrCat(location, absl::StrContains(location, '?') ? "&" : "?",
+                             "digest=", PercentEncode(digest, kUnreserved));
+  request.headers = {{"Content-Type", "application/octet-stream"}};
+  request.borrowed_body = content;
+  request.stall_timeout = absl::InfiniteDuration();  // The registry is silent during an upload.
+  request.timeout = kSmallRequestTimeout + absl::Seconds(content.size() / kSlowestUploadRate);
+  SKIFF_ASSIGN_OR_RETURN(const http::ClientResponse ended,
+                         SendWithRetries(request, {}, cancellation));
+  if (ended.status / 100 != 2) return UploadError(ended);
+  return true;
+}
+
+absl::Status RegistrySession::PutManifest(const std::string& reference,
+                                          const std::string& media_type,
+                                          const std::string& manifest,
+                                          http::Cancellation* cancellation) {
+  http::ClientRequest request = RequestFor("manifests", reference);
+  request.method = "PUT";
+  request.headers = {{"Content-Type", media_type}};
+  request.borrowed_body = manifest;
+  SKIFF_ASSIGN_OR_RETURN(const http::ClientResponse response,
+                         SendWithRetries(request, {}, cancellation));
+  return response.status / 100 == 2 ? absl::OkStatus() : UploadError(response);
 }
 
 }  // namespace skiff::runtime

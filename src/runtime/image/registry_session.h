@@ -8,6 +8,7 @@
 // Threads: any, also several at once; calls block.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 
@@ -22,7 +23,7 @@ namespace skiff::runtime {
 
 class RegistrySession {
  public:
-  RegistrySession(RegistryEndpoint endpoint, RegistryCredential credential);
+  RegistrySession(RegistryEndpoint endpoint, RegistryCredential credential, bool for_push = false);
 
   // Resolves a tag or digest with HEAD, which does not count against Docker Hub's quota. Returns ""
   // if the registry does not tell, for whatever reason; GetManifest then does.
@@ -38,34 +39,49 @@ class RegistrySession {
   absl::Status GetBlob(const Descriptor& blob, absl::FunctionRef<void(absl::string_view)> sink,
                        http::Cancellation* cancellation);
 
+  // Uploads a blob unless the repository has it. Returns whether it was uploaded.
+  absl::StatusOr<bool> PutBlob(const std::string& digest, absl::string_view content,
+                               http::Cancellation* cancellation);
+  absl::Status PutManifest(const std::string& reference, const std::string& media_type,
+                           const std::string& manifest, http::Cancellation* cancellation);
+
  private:
   using Response = absl::StatusOr<http::ClientResponse>;
+  // The authentication at one origin: the endpoint's, or that of a registry it redirects to.
+  struct Login {
+    RegistryCredential credential;
+    bool has_tls = false;
+    std::string challenge;  // The last WWW-Authenticate header.
+    std::string authorization;
+    absl::Duration expires = absl::InfiniteDuration();
+  };
 
   http::ClientRequest RequestFor(absl::string_view kind, const std::string& reference) const;
   // Also repeats the request after 429 and 5xx.
   Response SendWithRetries(const http::ClientRequest& request, const http::BodyStream& stream,
                            http::Cancellation* cancellation);
-  // Also answers an authentication challenge.
+  // Also follows redirects.
   Response SendAuthorized(const http::ClientRequest& request, const http::BodyStream& stream,
                           http::Cancellation* cancellation);
-  // Also follows redirects. `authorization` goes only to the origin of the first URL; `elsewhere`
-  // tells whether the response is from another.
-  Response SendFollowing(http::ClientRequest request, const std::string& authorization,
-                         const http::BodyStream& stream, http::Cancellation* cancellation,
-                         bool* elsewhere);
-  // Returns the Authorization header that answers `challenge_`, and sets `expires_`.
-  absl::StatusOr<std::string> AnswerChallenge(http::Cancellation* cancellation)
+  // Sends one request, and answers an authentication challenge of its origin.
+  Response SendToOrigin(const http::ClientRequest& request, const http::UrlOrigin& origin,
+                        const http::BodyStream& stream, http::Cancellation* cancellation);
+  Response Send(http::ClientRequest request, const std::string& authorization,
+                const http::BodyStream& stream, http::Cancellation* cancellation);
+  // The endpoint's credential goes to no other origin.
+  Login& LoginAt(const http::UrlOrigin& origin) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Sets the login's authorization and its expiry.
+  absl::Status AnswerChallenge(Login* login, http::Cancellation* cancellation)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const RegistryEndpoint endpoint_;
   const RegistryCredential credential_;
+  const bool for_push_;
   const SystemClock clock_;  // The registry's tokens expire in real time.
   http::Client client_;
 
   Mutex mutex_;
-  std::string challenge_ ABSL_GUARDED_BY(mutex_);  // The last WWW-Authenticate header.
-  std::string authorization_ ABSL_GUARDED_BY(mutex_);
-  absl::Duration expires_ ABSL_GUARDED_BY(mutex_) = absl::InfiniteDuration();
+  std::map<std::string, Login> logins_ ABSL_GUARDED_BY(mutex_);  // By origin.
 };
 
 }  // namespace skiff::runtime

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/unique_fd.h"
-#include "runtime/image/tar_reader.h"
+#include "runtime/image/layer.h"
 
 namespace skiff::runtime {
 
@@ -29,6 +29,12 @@ class Staging {
   // kInvalidArgument: the content is not `diff_id`; and the errors of UnpackLayer.
   absl::Status AddLayer(const std::string& diff_id, const ByteSource& tar,
                         const TarProgress& progress) const;
+  // The same for a layer whose diff id is not known yet; returns it. `tar` is read on the calling
+  // thread. kResourceExhausted: as CheckDiskReserve. Not from several threads at once.
+  absl::StatusOr<std::string> AddNewLayer(const ByteSource& tar,
+                                          const EntryFilter& filter = nullptr) const;
+  // Returns an empty file that has no name.
+  absl::StatusOr<UniqueFd> NewScratchFile() const;
   absl::Status AddFile(const std::string& name, absl::string_view content) const;
   // Waits until all that was added is on disk.
   absl::Status Sync() const;

@@ -106,6 +106,7 @@ absl::StatusOr<AttemptState> ReadAttempt(const AttemptLocation& location, const 
   state.attempt = location.attempt;
   const std::vector<std::string> image = absl::StrSplit(ReadRecord(base + "/image", &error), '\n');
   if (image.size() > 1) state.image_id = image[0];
+  if (image.size() > 4 && !image[4].empty()) state.image_id = image[4];
   if (image.size() > 1) state.image = image[1];
   if (image.size() > 2) state.user = ParseUser(image[2]);
   const bool has_run_record = ParseRunRecord(ReadRecord(base + ".run", &error), &state);

@@ -274,6 +274,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   SKIFF_ASSIGN_OR_RETURN(const User user, ResolveUser(container, image));
   Launch launch;
   launch.image_id = image.id;
+  launch.repository_digest = image.repository_digest;
   launch.user = user;
   launch.stop_signal = image.stop_signal;
   ChooseNamespaces(pod, container, &launch);

@@ -52,6 +52,7 @@ struct Launch {
   unsigned long namespaces = 0;  // CLONE_NEW… of the container's own.
   Pids pids = Pids::kOwn;
   std::string image_id;
+  std::string repository_digest;
   ContainerUser user;
   std::string stop_signal;  // As the image spells it.
 };

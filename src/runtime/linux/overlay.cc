@@ -46,12 +46,13 @@ absl::Status AddOverlay(const Image& image, const std::string& bottom_layer, con
   }
   // Over its own directory, which nobody sees so but the container's mount namespace. What the
   // container wrote need not outlive the machine: volatile, for without it each container's end
-  // writes out the whole file system below (overlayfs.rst, "Volatile mount").
+  // writes out the whole file system below (overlayfs.rst, "Volatile mount"). Without
+  // redirects and metadata-only copies, which userxattr also excludes, `upper` is a whole layer.
   script->Step({"cd", dir});
-  script->Step(
-      {"mount", "overlay", dir, "overlay", "0",
-       absl::StrCat("lowerdir=", absl::StrJoin(lowers, ":"),
-                    ",upperdir=upper,workdir=work,volatile", Rootless() ? ",userxattr" : "")});
+  script->Step({"mount", "overlay", dir, "overlay", "0",
+                absl::StrCat("lowerdir=", absl::StrJoin(lowers, ":"),
+                             ",upperdir=upper,workdir=work,volatile",
+                             Rootless() ? ",userxattr" : ",redirect_dir=off,metacopy=off")});
   return absl::OkStatus();
 }
 

@@ -75,6 +75,10 @@ std::string FormatPod(const PodSpec& pod) {
       {"host_pid", pod.host_pid ? "1" : "0"},
       {"share_pids", pod.share_process_namespace ? "1" : "0"},
       {"host_network", pod.host_network ? "1" : "0"}};
+  if (const auto keep = pod.annotations.find(kKeepFilesPodAnnotation);
+      keep != pod.annotations.end() && keep->second == "true") {
+    fields["keep_files"] = "1";
+  }
   for (const auto& [name, value] : pod.sysctls) fields["sysctl." + name] = value;
   return FormatFields(fields);
 }
@@ -486,8 +490,9 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
     }
   }
   SKIFF_RETURN_IF_ERROR(WriteNewRecord(
-      place.dir + "/image", absl::StrCat(launch.image_id, "\n", container.image, "\n",
-                                         FormatUser(launch.user), "\n", launch.stop_signal)));
+      place.dir + "/image",
+      absl::StrCat(launch.image_id, "\n", container.image, "\n", FormatUser(launch.user), "\n",
+                   launch.stop_signal, "\n", launch.repository_digest)));
   SKIFF_RETURN_IF_ERROR(WriteScripts(place.dir, launch));
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,
@@ -652,6 +657,7 @@ absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
   SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
   const std::string dir = Dir(pod_uid);
   if (const std::shared_ptr<PodCache> cache = CacheOf(pod_uid)) cache->MarkStopped();
+  if (ParseFields(ReadRecord(dir + "/pod")).contains("keep_files")) return absl::OkStatus();
   // What containers wrote beside their volumes goes; the records of how they ended stay.
   absl::Status error;
   for (const auto& [name, attempt] : LatestAttempts(dir, &error)) {

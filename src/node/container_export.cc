@@ -1,0 +1,142 @@
+#include "node/container_export.h"
+
+#include <memory>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/image_reference.h"
+#include "base/mutex.h"
+#include "base/status.h"
+#include "runtime/image/tree_packer.h"
+
+namespace skiff::node {
+namespace {
+
+constexpr int kMostPiecesInFlight = 4;
+constexpr absl::Duration kExportStopCheckInterval = absl::Milliseconds(100);
+
+// Joins the packing thread and the reader's executor.
+class ExportChannel : public std::enable_shared_from_this<ExportChannel> {
+ public:
+  ExportChannel(Executor* reply_on, ProcessSink sink)
+      : reply_on_(reply_on), sink_(std::move(sink)) {}
+
+  // These two run on the executor.
+  void Pause(bool paused) {
+    const MutexLock lock(&mutex_);
+    paused_ = paused;
+    changed_.NotifyAll();
+  }
+  void Close() {
+    const MutexLock lock(&mutex_);
+    closed_ = true;
+    changed_.NotifyAll();
+    // The sink may be running, and may own the stream.
+    reply_on_->Post([self = shared_from_this()] { self->sink_ = {}; });
+  }
+
+  // Waits until the reader takes more. Returns false if it has gone or the node stops.
+  bool AwaitRoom(const std::atomic<bool>& node_running) {
+    const MutexLock lock(&mutex_);
+    const auto ready = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+      return closed_ || (!paused_ && in_flight_ < kMostPiecesInFlight);
+    };
+    while (node_running && !changed_.AwaitFor(&mutex_, kExportStopCheckInterval, ready)) {
+    }
+    return node_running && !closed_;
+  }
+
+  void Send(std::string piece) {
+    Deliver([piece = std::move(piece)](ProcessSink& sink) mutable {
+      sink.on_output(Output::kStdout, std::move(piece));
+    });
+  }
+  void End(absl::Status status) {
+    Deliver([status = std::move(status)](ProcessSink& sink) {
+      sink.on_end(status.ok() ? absl::StatusOr<int>(0) : status);
+    });
+  }
+
+ private:
+  // Posts under the lock, because the executor may end once the stream is closed.
+  void Deliver(std::function<void(ProcessSink&)> call) {
+    const MutexLock lock(&mutex_);
+    if (closed_) return;
+    ++in_flight_;
+    reply_on_->Post([self = shared_from_this(), call = std::move(call)] {
+      if (self->Taken()) call(self->sink_);
+    });
+  }
+
+  bool Taken() {
+    const MutexLock lock(&mutex_);
+    --in_flight_;
+    changed_.NotifyAll();
+    return !closed_;
+  }
+
+  Executor* const reply_on_;
+  ProcessSink sink_;  // The executor's.
+  Mutex mutex_;
+  CondVar changed_;
+  int in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool paused_ ABSL_GUARDED_BY(mutex_) = false;
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+class ExportStream final : public ProcessStream {
+ public:
+  explicit ExportStream(std::shared_ptr<ExportChannel> channel) : channel_(std::move(channel)) {}
+  ~ExportStream() override { channel_->Close(); }
+
+  bool Write(std::string /*data*/) override { return true; }
+  void CloseInput() override {}
+  void PauseOutput(bool paused) override { channel_->Pause(paused); }
+  void Resize(uint16_t /*columns*/, uint16_t /*rows*/) override {}
+
+ private:
+  const std::shared_ptr<ExportChannel> channel_;
+};
+
+absl::Status SendTree(const std::string& dir, const runtime::PackOptions& options,
+                      const ContainerExport& request, ExportChannel* channel) {
+  runtime::TreePacker packer(dir, options);
+  while (channel->AwaitRoom(*request.node_running)) {
+    SKIFF_ASSIGN_OR_RETURN(std::string piece, packer.Next());
+    if (piece.empty()) return absl::OkStatus();
+    channel->Send(std::move(piece));
+  }
+  return absl::UnavailableError("the node is stopping");
+}
+
+absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) {
+  const auto find = [&] { return request.runtime->FilesOf(request.pod_uid, request.container); };
+  SKIFF_ASSIGN_OR_RETURN(const runtime::ContainerFiles files, find());
+  SKIFF_ASSIGN_OR_RETURN(const std::string config, request.images->ReadConfig(files.image_id));
+  if (request.layer.empty()) {
+    channel->Send(absl::StrCat(config.size(), "\n", config));
+    SKIFF_RETURN_IF_ERROR(SendTree(files.changes_dir, {.limit_holes = true}, request, channel));
+  } else {
+    if (!IsSha256Digest(request.layer) || !absl::StrContains(config, request.layer)) {
+      return absl::NotFoundError(absl::StrCat("its image has no layer ", request.layer));
+    }
+    SKIFF_RETURN_IF_ERROR(SendTree(request.images->LayerPath(request.layer), {}, request, channel));
+  }
+  // The packer skips files that vanish, as all do when the runtime discards the directory.
+  const auto after = find();
+  if (after.ok() && after->changes_dir == files.changes_dir) return absl::OkStatus();
+  return absl::FailedPreconditionError("it ended or restarted while its files were read");
+}
+
+}  // namespace
+
+void RunContainerExport(const ContainerExport& request, ProcessSink sink, ProcessStarted started) {
+  const auto channel = std::make_shared<ExportChannel>(request.reply_on, std::move(sink));
+  request.reply_on->Post([channel, started = std::move(started)]() mutable {
+    std::move(started)(std::make_unique<ExportStream>(channel));
+  });
+  channel->End(SendExport(request, channel.get()));
+}
+
+}  // namespace skiff::node

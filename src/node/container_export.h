@@ -1,0 +1,30 @@
+// The node's side of client::NodeApi::ExportContainer: streams what a container has written, or a
+// layer of its image.
+//
+// Threads: RunContainerExport blocks its own thread until the stream has ended, its reader has gone
+// or the node stops. The sink is called on `reply_on`.
+#pragma once
+
+#include <atomic>
+#include <string>
+
+#include "base/executor.h"
+#include "base/process_stream.h"
+#include "runtime/image/image_store.h"
+#include "runtime/runtime.h"
+
+namespace skiff::node {
+
+struct ContainerExport {
+  runtime::Runtime* runtime = nullptr;
+  const runtime::ImageStore* images = nullptr;
+  std::string pod_uid;
+  std::string container;
+  std::string layer;  // As in ExportContainer.
+  const std::atomic<bool>* node_running = nullptr;
+  Executor* reply_on = nullptr;
+};
+
+void RunContainerExport(const ContainerExport& request, ProcessSink sink, ProcessStarted started);
+
+}  // namespace skiff::node
