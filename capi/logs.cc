@@ -1,6 +1,7 @@
 #include "base/status.h"
 #include "capi/event_queue.h"
 #include "capi/internal.h"
+#include "cluster/workloads/image_definition.h"
 
 using skiff::capi::Check;
 using skiff::capi::Guard;
@@ -133,6 +134,32 @@ skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_space, const
     };
     SKIFF_ASSIGN_OR_RETURN(made->subscription,
                            cluster->cluster->StartExec(query, on_output, on_end));
+    *stream = made.release();
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_image_build_open(skiff_cluster* cluster, const char* name_space,
+                                  const char* definition, skiff_log_stream** stream,
+                                  skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), OptionalText("name_space", name_space),
+                                 Text("definition", definition), Pointer("stream", stream)}));
+    SKIFF_ASSIGN_OR_RETURN(const skiff::ImageDefinition image,
+                           skiff::cluster::ParseImageDefinitionText(definition));
+    SKIFF_ASSIGN_OR_RETURN(const std::shared_ptr<Queue> queue, Queue::Make());
+    auto made = std::make_unique<skiff_log_stream>();
+    made->queue = queue;
+    const auto on_progress = [queue](const std::string& text) { queue->Push("\1" + text); };
+    const auto on_end = [queue](const absl::StatusOr<std::string>& reference) {
+      if (reference.ok()) queue->Push("\3" + *reference);
+      // To the stream's reader, TIMEOUT means that nothing has come yet.
+      const absl::Status& end = reference.status();
+      queue->End(absl::IsDeadlineExceeded(end) ? absl::UnavailableError(end.message()) : end);
+    };
+    SKIFF_ASSIGN_OR_RETURN(made->subscription,
+                           cluster->cluster->StartImageBuild(
+                               image, {skiff::capi::OrDefault(name_space), on_progress}, on_end));
     *stream = made.release();
     return absl::OkStatus();
   });

@@ -520,6 +520,42 @@ SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_sp
                                      const char* const* command, skiff_log_stream** stream,
                                      skiff_error** error);
 
+/* Builds an image, or finds it in the cache (docs/images.md); `*reference` gets a name that pods
+ * can use. `definition` is JSON with either "registry" (a reference; "pullSecrets" may list
+ * Secrets) or "rootfs" (the path of a directory or tar), and "steps", each one of
+ *   {"run":[WORD…]}   {"aptInstall":[PACKAGE…]}   {"pipInstall":[PACKAGE…],"indexUrl":URL}
+ *   {"copy":[SOURCE,DESTINATION]}   {"env":{NAME:VALUE}}   {"workdir":DIRECTORY}
+ * The first three run as pods in `name_space`, and take "secrets":[NAME…] as variables.
+ * `on_progress` (may be NULL) gets text: the steps, pulls, and the output of commands. CONFLICT: a
+ * step failed; the message has its command and the end of its output. NOT_FOUND: the base image, a
+ * file or the namespace. TIMEOUT: the build was cancelled. Finished steps stay cached. */
+SKIFF_API skiff_code skiff_image_build(skiff_cluster* cluster, const char* name_space,
+                                       const char* definition, int64_t timeout_ms,
+                                       skiff_data_fn on_progress, void* context, char** reference,
+                                       skiff_error** error);
+
+/* As skiff_image_build, for event loops. Read `*stream` as one of skiff_logs_open; a failed build
+ * ends it with the error. The first byte of each piece says what follows: 1 progress, 3 the
+ * reference, which comes last. Freeing it earlier cancels the build. */
+SKIFF_API skiff_code skiff_image_build_open(skiff_cluster* cluster, const char* name_space,
+                                            const char* definition, skiff_log_stream** stream,
+                                            skiff_error** error);
+
+/* For clients of the HTTP API for builds: writes the root file system, or the source of a copy
+ * step, at `path` to `fd` in the form that is uploaded. With `fd` -1 it only computes `*digest`.
+ * Needs no cluster. Blocks on disk. */
+SKIFF_API skiff_code skiff_image_pack_input(const char* path, int is_rootfs, int fd, char** digest,
+                                            skiff_error** error);
+
+/* Saves a container's root file system, without its volumes, as an image that every node can run.
+ * `pod` and `container` are as in skiff_exec. `name` NULL or "": the reference is derived from the
+ * content. CONFLICT: the container has not started, or its pod has ended and lacks the annotation
+ * skiff.dev/keep-files: "true". UNSUPPORTED: it has no image. Blocks until the image is stored. */
+SKIFF_API skiff_code skiff_image_save_container(skiff_cluster* cluster, const char* name_space,
+                                                const char* pod, const char* container,
+                                                const char* name, char** reference,
+                                                skiff_error** error);
+
 /* Creates a Job that runs one container once. `*name` gets its name, which is its handle in the
  * calls below, in skiff_wait_job, and as "job/NAME" in skiff_logs. `image` NULL or "": the command
  * is a program of the node. `command` ends with NULL; NULL is the image's. `options` (may be NULL)

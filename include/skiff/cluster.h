@@ -28,6 +28,7 @@
 #include "absl/time/time.h"
 #include "skiff/extend.h"
 #include "skiff/faults.h"
+#include "skiff/images.h"
 #include "skiff/members.h"
 #include "skiff/objects.h"
 #include "skiff/server_options.h"
@@ -484,6 +485,27 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // may be called from a callback. Other nodes list theirs in the annotation
   // skiff.dev/host-limitations.
   virtual std::vector<HostLimitation> HostLimitations() const { return {}; }
+
+  // Saves a container's root file system, without its volumes, as an image that every node can
+  // run, and returns its reference. The container is not paused. kFailedPrecondition: it has not
+  // started, or its pod has ended without kKeepFilesAnnotation. kUnimplemented: it has no image.
+  virtual absl::StatusOr<std::string> SaveContainerImage(const ContainerImageQuery& /*query*/) {
+    return absl::UnimplementedError("this cluster does not save images");
+  }
+  // Builds the steps that are not cached, and returns a reference that pods can use.
+  // kFailedPrecondition: a step failed; the message has its command and the end of its output.
+  // kNotFound: the base image or a file. kDeadlineExceeded: the build was cancelled.
+  virtual absl::StatusOr<std::string> BuildImage(
+      const ImageDefinition& /*definition*/, const ImageBuildOptions& /*options*/,
+      absl::Duration /*timeout*/ = absl::InfiniteDuration()) {
+    return absl::UnimplementedError("this cluster does not build images");
+  }
+  // The same without waiting; threads as Watch. Destroying the subscription cancels the build.
+  virtual absl::StatusOr<std::unique_ptr<Subscription>> StartImageBuild(
+      const ImageDefinition& /*definition*/, const ImageBuildOptions& /*options*/,
+      std::function<void(absl::StatusOr<std::string>)> /*on_end*/) {
+    return absl::UnimplementedError("this cluster does not build images");
+  }
 };
 
 }  // namespace skiff

@@ -21,6 +21,7 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   if (harness_ != nullptr) harness_->EndWaits();
   EndCalls(closed);
   if (control_plane_ != nullptr) control_plane_->server().CancelWebhooks();
+  if (images_ != nullptr) images_->Stop();
   if (collector_ != nullptr) collector_->Stop();
   if (all_nodes_ != nullptr) all_nodes_->Stop();
   gate_->AwaitEmpty();

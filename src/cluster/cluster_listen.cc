@@ -55,6 +55,8 @@ absl::Status LocalCluster::Listen() {
   api_threads_ = std::make_unique<ApiThreads>(
       tls, access_, std::make_shared<const apiserver::FrontProxy>(std::move(front_proxy)),
       AllNodes(), &metrics_);
+  image_routes_ = std::make_unique<ImageRoutes>(images_.get(), client());
+  api_threads_->SetExtraRoutes(image_routes_.get());
   AcceptWorkers(where, bound->address);
   SKIFF_RETURN_IF_ERROR(api_threads_->ListenOn(std::move(bound->socket)));
   SKIFF_ASSIGN_OR_RETURN(std::vector<UniqueFd> in_pods, nodes_->BindApi());

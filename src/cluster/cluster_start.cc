@@ -52,6 +52,9 @@ absl::Status LocalCluster::Start() {
   }
   SKIFF_RETURN_IF_ERROR(StartNodes(std::move(nodes)));
   collector_->SetNodes(AllNodes());
+  images_ = std::make_unique<ImageService>(
+      ImageServiceOptions{nodes_->puller(), AllNodes(), front_.get(), objects_.get(),
+                          options_.runtime == RuntimeKind::kFake});
   MakeHarness();
   SKIFF_RETURN_IF_ERROR(Listen());
   const bool settles = group_ != nullptr && virtual_time_ != nullptr;

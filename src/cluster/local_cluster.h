@@ -36,6 +36,7 @@
 #include "cluster/workers/cluster_nodes.h"
 #include "cluster/workers/member_kubelet.h"
 #include "cluster/workers/worker_routes.h"
+#include "cluster/workloads/image_routes.h"
 #include "cluster/workloads/workload_calls.h"
 #include "node/limitation_log.h"
 #include "skiff/cluster.h"
@@ -68,6 +69,19 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   std::string data_dir() const override { return data_dir_; }
 
   absl::StatusOr<std::vector<std::string>> LoadImage(const std::string& path) override;
+  absl::StatusOr<std::string> SaveContainerImage(const ContainerImageQuery& query) override {
+    return Inside([&] { return images_->SaveContainerImage(query); });
+  }
+  absl::StatusOr<std::string> BuildImage(const ImageDefinition& definition,
+                                         const ImageBuildOptions& options,
+                                         absl::Duration timeout) override {
+    return Inside([&] { return images_->BuildImage(definition, options, timeout); });
+  }
+  absl::StatusOr<std::unique_ptr<Subscription>> StartImageBuild(
+      const ImageDefinition& definition, const ImageBuildOptions& options,
+      std::function<void(absl::StatusOr<std::string>)> on_end) override {
+    return Inside([&] { return images_->StartImageBuild(definition, options, std::move(on_end)); });
+  }
 
   absl::StatusOr<std::unique_ptr<ObjectClient>> As(const User& user) override;
 
@@ -260,6 +274,8 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   std::unique_ptr<MemberKubelet> member_kubelet_;
   std::unique_ptr<ClusterNodes> all_nodes_;  // Null if no other process can have nodes.
   std::unique_ptr<WorkerRoutes> worker_routes_;
+  std::unique_ptr<ImageService> images_;
+  std::unique_ptr<ImageRoutes> image_routes_;
   std::unique_ptr<Harness> harness_;
   std::unique_ptr<ApiThreads> api_threads_;
   std::optional<ApiCertificates> certificates_;  // If it serves with TLS.

@@ -89,6 +89,10 @@ class Hosts(unittest.TestCase):
         self.run_as_user("Processes", "Containers", "SquashedOwners", "HostNetwork", "Program",
                          "NoNetwork")
 
+    def test_image_builds(self):
+        self.run_as_user("Builds")
+        self.run_as_user("Builds", subordinate=True)
+
     def test_what_the_host_lacks_is_reported(self):
         self.run_as_user("Limitations")
         self.run_as_user("Limitations.test_no_address_is_published_where_nothing_listens", tun=True)

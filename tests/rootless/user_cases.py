@@ -223,6 +223,20 @@ class Pulls(Case):
         self.assertEqual(said.split(), ["kept", "new", "70"])
 
 
+class Builds(Case):
+    def test_steps_keep_modes_and_deletions(self):
+        (HOME / "note").write_text("copied\n")
+        image = (skiff.Image.from_registry(IMAGE).copy(HOME / "note", "/sealed/")
+                 .run("rm -r /tree /replaced; mkdir /replaced; echo made > /made; chmod 0 /made;"
+                      "chown 70:70 /made 2> /dev/null || true; stat -c %u /made > /owner"))
+        reference = self.open().build_image(image, timeout=PATIENCE)
+        self.assertEqual(
+            self.output("built", "cat /sealed/note /made; ls /replaced; test ! -e /tree;"
+                        "test $(stat -c %u /made) = $(cat /owner); stat -c %a /sealed /made",
+                        {"image": reference}),
+            "copied\nmade\n500\n0\n")
+
+
 class SquashedOwners(Case):
     def test_files_have_one_owner_and_an_event_says_so(self):
         self.open()

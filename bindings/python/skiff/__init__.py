@@ -16,6 +16,7 @@ from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
                      Review, Runtime, admission, controller)
 from .harness import SavedCluster
+from .images import Image, ImageBuildError
 from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
@@ -33,6 +34,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
            "HostLimitation", "HostLimitationWarning",
+           "Image", "ImageBuildError",
            "Worker", "create_join_token", "JoinToken", "list_join_tokens", "revoke_join_token",
            "Queue", "QueueStatus",
            "Audit", "Dashboard", "Datastore",

@@ -104,6 +104,14 @@ class Backend(ABC):
         """Creates a Job that the caller will wait for."""
         return self.create(manifest, namespace)
 
+    def _open_build(self, definition: Object, namespace: str, with_inputs: bool) -> Stream[bytes]:
+        """Starts an image build. _image_builds.py describes the stream."""
+        raise errors.UnsupportedError("this client cannot build images")
+
+    def _save_container(self, pod: str, container: str | None, namespace: str,
+                        name: str | None) -> str:
+        raise errors.UnsupportedError("this client cannot save containers")
+
     def _simulates_pods(self) -> bool:
         """Returns whether pods without a runtime class are known to be simulated."""
         return False

@@ -108,6 +108,19 @@ class Embedded(Harness, Client):
                    ctypes.byref(out), ctypes.byref(size))
         return take(out, size.value)
 
+    def _open_build(self, definition: Object, namespace: str, with_inputs: bool) -> Stream[bytes]:
+        out = ctypes.c_void_p()
+        self._call(lib.skiff_image_build_open, text(namespace), json.dumps(definition).encode(),
+                   ctypes.byref(out))
+        return LogStream(self, out)
+
+    def _save_container(self, pod: str, container: str | None, namespace: str,
+                        name: str | None) -> str:
+        out = ctypes.c_void_p()
+        self._call(lib.skiff_image_save_container, text(namespace), text(pod), text(container),
+                   text(name), ctypes.byref(out))
+        return take(out).decode()
+
     def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
         self._call(lib.skiff_wait, text(kind), text(namespace), text(name), text(condition), 0)
 

@@ -14,7 +14,7 @@ import time
 import urllib.parse
 import weakref
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import IO, Any
 
 from . import errors
 from ._backend import Object
@@ -224,6 +224,29 @@ class Transport:
             if response.status != 429 or patience.passed():
                 raise status_error(response.status, data)
             time.sleep(1)
+
+    def post(self, path: str, query: Query, head: bytes = b"",
+             rest: IO[bytes] | None = None) -> Body:
+        """Sends `head` and the file `rest` as a POST, and waits for the response indefinitely."""
+        size = len(head) + (0 if rest is None else rest.seek(0, os.SEEK_END))
+        with self.connection() as sock:
+            writer = http.client.HTTPConnection(self.endpoint.host, self.endpoint.port)
+            writer.sock = sock
+            writer.request("POST", self.target(path, query), head,
+                           {"Accept": "application/json, */*", "User-Agent": "skiff-python",
+                            "Content-Length": str(size), **self.endpoint.credentials()})
+            if rest is not None:
+                rest.seek(0)
+                # A server that rejects the upload stops reading, and its response says why.
+                with contextlib.suppress(ConnectionError, ssl.SSLError):
+                    while piece := rest.read(1 << 20):
+                        sock.sendall(piece)
+            sock.settimeout(None)
+            with _UnbufferedResponse(sock, "POST") as response:
+                response.begin()
+                if not 200 <= response.status < 300:
+                    raise status_error(response.status, response.read())
+                return Body(sock, bool(response.chunked), response.length)
 
     def stream(self, path: str, query: Query) -> Body:
         """Sends a GET, and returns once the headers of a successful response have arrived."""

@@ -16,7 +16,7 @@ import os
 from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _run, client, cluster, errors
+from . import _image_builds, _run, client, cluster, errors
 from ._arguments import Manifest, Manifests
 from ._async_io import AsyncIO
 from ._backend import Object, Stream
@@ -24,6 +24,7 @@ from ._library import Deadline
 from ._manifests import command_words
 from ._operations import Operations
 from ._run import Content
+from .images import Image
 from .limitations import HostLimitation
 from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult
@@ -229,6 +230,16 @@ class Client(_Opened):
         """`inputs` may also be asynchronous. After leaving the loop early, call `aclose()`."""
         return self.sync._map(self._operations, function_or_command, image, max_in_flight, python,
                               options).results(inputs, ordered)
+
+    async def build_image(self, image: Image, progress: Callable[[str], object] | None = None, *,
+                          namespace: str = "", timeout: float | None = None) -> str:
+        """Cancelling the task cancels the build. `progress` is called on the event loop."""
+        return await _image_builds.build(self.sync, self._io, image, progress, namespace,
+                                         Deadline(timeout))
+
+    async def save_container_image(self, pod: str, container: str | None = None,
+                                   namespace: str = "", name: str | None = None) -> str:
+        return await self._io.call(self.sync.save_container_image, pod, container, namespace, name)
 
     def job(self, name: str, namespace: str = "") -> Job:
         return Job(self._operations, name, namespace or self.namespace)

@@ -4,16 +4,17 @@ from __future__ import annotations
 import builtins
 import os
 from abc import abstractmethod
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _run, errors
+from . import _image_builds, _run, errors
 from ._arguments import Manifest, Manifests
 from ._backend import Backend, Object
 from ._io import IO, complete, iterate
 from ._library import Deadline
 from ._manifests import command_words, files_of, read_file
 from ._operations import Operations
+from .images import Image
 from .queues import Queue
 from ._run import Content
 from .results import ExecResult, JobOutput, JobResult, MapResult
@@ -180,6 +181,23 @@ class Client(Backend):
         from ._map import Map  # pickle and dis would slow down `import skiff`.
 
         return Map(self, *arguments)
+
+    def build_image(self, image: Image, progress: Callable[[str], object] | None = None, *,
+                    namespace: str = "", timeout: float | None = None) -> str:
+        """Builds the steps that are not cached, and returns a reference that pods can use.
+
+        `progress`, such as `print`, gets each line: the steps, pulls and the output of commands.
+        Without it they go to the logger "skiff.images". A failed step raises ImageBuildError. A
+        timeout or an exception cancels the build; finished steps stay cached."""
+        return complete(_image_builds.build(self, IO(), image, progress, namespace,
+                                            Deadline(timeout)))
+
+    def save_container_image(self, pod: str, container: str | None = None, namespace: str = "",
+                             name: str | None = None) -> str:
+        """Saves a container's files, without its volumes, as an image that every node can run, and
+        returns its reference. A pod that has ended needs the annotation skiff.dev/keep-files:
+        "true". Without `name`, the reference is derived from the content."""
+        return self._save_container(pod, container, namespace, name)
 
     def job(self, name: str, namespace: str = "") -> Job:
         """Returns a handle to a Job. The handle's methods raise NotFoundError if there is none."""

@@ -8,7 +8,7 @@ import math
 import os
 from typing import Any
 
-from . import _kubeconfig, errors
+from . import _kubeconfig, _remote_images, errors
 from ._arguments import Manifest
 from ._arguments import manifest as encode
 from ._backend import Object, failure
@@ -183,6 +183,16 @@ class Connection(Client):
         if state is not None:
             raise failure(errors.TimeoutError, 504, "Timeout",
                           f"timed out waiting for {condition} on {kind}/{name}: {state}")
+
+    def _open_build(self, definition: Object, namespace: str,
+                    with_inputs: bool) -> _remote_images.RemoteBuild:
+        return _remote_images.open_build(self._transport, definition, namespace or self.namespace,
+                                         with_inputs)
+
+    def _save_container(self, pod: str, container: str | None, namespace: str,
+                        name: str | None) -> str:
+        return _remote_images.save_container(self._transport, self._path("pods", pod, namespace),
+                                             container, name)
 
     def _is_open(self) -> bool:
         return self._transport.is_open

@@ -191,6 +191,10 @@ void ApiHandler::Serve(const ExchangePtr& exchange, const RequestInfo& info,
 }
 
 void ApiHandler::Route(const ExchangePtr& exchange, const RequestInfo& info, UserPtr user) {
+  if (extra_routes_ != nullptr &&
+      extra_routes_->Serve({exchange, info, user, access_->authorizer, loop_})) {
+    return;
+  }
   auto target = TargetOf(info, user);
   if (!target.ok()) return AnswerElsewhere(exchange, info.group, info.version, *user);
   request_metrics_.Track(*exchange, info, target->resource);

@@ -12,6 +12,7 @@
 #include "apiserver/http/access.h"
 #include "apiserver/http/answer.h"
 #include "apiserver/http/discovery.h"
+#include "apiserver/http/extra_routes.h"
 #include "apiserver/http/fan_out.h"
 #include "apiserver/http/long_work.h"
 #include "apiserver/http/negotiate.h"
@@ -41,6 +42,8 @@ class ApiHandler {
 
   // The address that discovery names. Any thread.
   void SetAddress(std::string address);
+  // Call it before the first request. `routes` may be null, and outlives the requests.
+  void SetExtraRoutes(ExtraRoutes* routes) { extra_routes_ = routes; }
 
  private:
   // Where a path leads, what is to be done there, and for whom.
@@ -122,6 +125,7 @@ class ApiHandler {
   LongWork long_work_{loop_};
   const std::shared_ptr<FanOut> fan_out_ = std::make_shared<FanOut>(loop_);
   std::string address_;
+  ExtraRoutes* extra_routes_ = nullptr;
   std::unique_ptr<const Discovery> discovery_;
   std::map<std::string, Document> documents_;  // By path and version; there are few.
   RequestMetrics request_metrics_{metrics_};

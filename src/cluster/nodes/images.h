@@ -10,10 +10,16 @@
 #include "absl/strings/string_view.h"
 #include "base/status.h"
 #include "node/registries_file.h"
+#include "runtime/image/image_export.h"
 #include "runtime/image/image_puller.h"
 #include "runtime/image/image_store.h"
 
 namespace skiff::cluster {
+
+// For the command line, which reads Docker's config.json as a node reads a pull secret.
+using node::CredentialsInDockerConfig;
+using node::NormalizeCredentialKey;
+using node::PullCredentials;
 
 // Opens the images of the data directory, which is made if it is missing. Errors are those of
 // runtime::ImageStore::Open.

@@ -81,6 +81,7 @@ class LocalNodes final : public client::NodeDirectory {
   client::NodeApi* Find(absl::string_view node_name) override;
   std::vector<std::string> names() const;
   runtime::ImageStore* images() { return images_.get(); }
+  runtime::ImagePuller* puller() { return puller_.get(); }
   Executor* loop() { return loop_.get(); }
 
   // Where pods find the API, a bound socket for each node's; empty if they are not to.

@@ -7,6 +7,7 @@
 #include "base/run_on_loop.h"
 #include "cluster/membership/member_group.h"
 #include "cluster/workers/worker_routes.h"
+#include "cluster/workloads/image_routes.h"
 
 namespace skiff::cluster {
 namespace {
@@ -28,7 +29,9 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
   apiserver::http::ConnectionLimits limits;
   limits.reject = apiserver::http::Refusal;
   limits.servers = threads_.size();
-  limits.parser.in_parts = apiserver::http::IsProxied;
+  limits.parser.in_parts = [](const http::Request& request) {
+    return apiserver::http::IsProxied(request) || ImageRoutes::IsBuild(request);
+  };
   for (Thread& thread : threads_) {
     thread.loop = std::make_unique<UvExecutor>("skiff-api");
     thread.http = std::make_unique<apiserver::http::HttpServer>(
@@ -74,6 +77,7 @@ void ApiThreads::Serve(int member, const std::string& address, apiserver::Server
         auto handler = std::make_unique<apiserver::http::ApiHandler>(
             server, thread.loop.get(), nodes_, metrics_, access_, openapi_);
         handler->SetAddress(address);
+        handler->SetExtraRoutes(extra_routes_);
         thread.handlers[member] = std::move(handler);
       }
       done[i].Notify();

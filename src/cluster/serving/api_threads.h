@@ -39,6 +39,8 @@ class ApiThreads {
 
   // Call it before ListenOn. `routes` outlives Stop().
   void SetWorkerRoutes(WorkerRoutes* routes) { worker_routes_ = routes; }
+  // Call it before Serve. `routes` outlives Close().
+  void SetExtraRoutes(apiserver::http::ExtraRoutes* routes) { extra_routes_ = routes; }
 
   // Takes connections of this socket as well, which is bound.
   absl::Status ListenOn(UniqueFd bound) { return listener_->ListenOn(std::move(bound)); }
@@ -69,6 +71,7 @@ class ApiThreads {
   client::NodeDirectory* const nodes_;
   Metrics* const metrics_;
   WorkerRoutes* worker_routes_ = nullptr;
+  apiserver::http::ExtraRoutes* extra_routes_ = nullptr;
   const std::shared_ptr<apiserver::OpenApi> openapi_ = std::make_shared<apiserver::OpenApi>();
   std::vector<Thread> threads_;
   // By member; of the first thread's loop.

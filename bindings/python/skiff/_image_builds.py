@@ -1,0 +1,67 @@
+"""Follows an image build, for blocking callers and for asyncio. The library does the building."""
+from __future__ import annotations
+
+import codecs
+from collections.abc import Callable
+
+from . import errors
+from ._backend import Backend, Stream
+from ._io import IO
+from ._library import Deadline
+from .images import Image, ImageBuildError
+
+Progress = Callable[[str], object]
+# The first byte of each piece of a build's stream. Only a Connection's can need the inputs.
+PROGRESS, REFERENCE, NEEDS_INPUTS = b"\1", b"\3", b"\4"
+
+
+def _log(line: str) -> None:
+    import logging  # It would slow down every `import skiff`.
+
+    logging.getLogger("skiff.images").info("%s", line)
+
+
+async def _follow(io: IO, stream: Stream[bytes], progress: Progress, deadline: Deadline) -> str:
+    """Returns the reference, or "" if the server needs the inputs."""
+    decode = codecs.getincrementaldecoder("utf-8")("replace").decode
+    partial = last = ""
+    while (piece := await io.next(stream, deadline.left())) is not None:
+        if not piece:
+            raise errors.UnavailableError("the build's stream ended without a result")
+        if piece[:1] != PROGRESS:
+            return piece[1:].decode()
+        *lines, partial = (partial + decode(piece[1:])).split("\n")
+        for last in lines:
+            progress(last)
+        if deadline.passed():
+            break
+    raise errors.TimeoutError("timed out building the image" + (f", after: {last}" if last else ""))
+
+
+async def build(backend: Backend, io: IO, image: Image, progress: Progress | None, namespace: str,
+                deadline: Deadline) -> str:
+    if not isinstance(image, Image):
+        raise TypeError(f"image: want a skiff.Image, not {type(image).__name__}")
+    if progress is not None and not callable(progress):
+        raise TypeError(f"progress: want a function, not {type(progress).__name__}")
+    definition = image._definition()
+    for with_inputs in (False, True):
+        try:
+            with await io.open(backend._open_build, definition, namespace, with_inputs) as stream:
+                if reference := await _follow(io, stream, progress or _log, deadline):
+                    return reference
+        except (errors.UnsupportedError, errors.ForbiddenError):
+            # A plain reference needs no build, so it works on any Kubernetes.
+            if definition["steps"] or definition.get("pullSecrets") or "rootfs" in definition:
+                raise
+            return str(definition["registry"])
+        except errors.ConflictError as error:
+            raise ImageBuildError(str(error), error.status) from None
+    raise errors.InternalError("the server did not accept the files of the build")
+
+
+async def reference_of(backend: Backend, io: IO, image: str | Image, namespace: str) -> str:
+    """Builds `image` if it is a definition."""
+    if isinstance(image, Image):
+        return await build(backend, io, image, None, namespace, Deadline(None))
+    return image
