@@ -1,6 +1,8 @@
 #include "cli/images.h"
 
+#include <fcntl.h>
 #include <pthread.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -13,8 +15,11 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
+#include "cli/compose/image_build.h"
+#include "cli/docker_login.h"
 #include "cli/running_cluster.h"
 #include "cluster/nodes/images.h"
+#include "cluster/workloads/image_inputs.h"
 
 namespace skiff::cli {
 namespace {
@@ -92,6 +97,31 @@ class CancelOnSignal {
   ThreadPool thread_{1};
 };
 
+absl::Status PrintStoredImage(const char* verb, const runtime::ImageStore& store,
+                              const std::string& name) {
+  SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, store.Find(name));
+  PrintImage(verb, name, image);
+  return absl::OkStatus();
+}
+
+// A regular file is replaced only by a whole archive. A device or pipe is written directly.
+absl::Status WriteOutputFile(const std::string& path,
+                             absl::FunctionRef<absl::Status(int fd)> write) {
+  struct stat info {};
+  const bool direct = lstat(path.c_str(), &info) == 0 && !S_ISREG(info.st_mode);
+  std::string written = direct ? path : path + ".XXXXXX";
+  const UniqueFd fd(direct ? open(path.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC)
+                           : mkostemp(written.data(), O_CLOEXEC));
+  if (!fd.valid()) return ErrnoStatus(errno, path);
+  absl::Status status = write(fd.get());
+  if (direct) return status;
+  if (status.ok() && (fsync(fd.get()) != 0 || rename(written.c_str(), path.c_str()) != 0)) {
+    status = ErrnoStatus(errno, path);
+  }
+  if (!status.ok()) unlink(written.c_str());
+  return status;
+}
+
 }  // namespace
 
 absl::Status ImageLoad(const ImageOptions& options) {
@@ -102,6 +132,70 @@ absl::Status ImageLoad(const ImageOptions& options) {
   for (const runtime::Image& image : loaded) {
     for (const std::string& reference : image.references) PrintImage("loaded", reference, image);
   }
+  return absl::OkStatus();
+}
+
+absl::Status ImageImport(const ImageOptions& options) {
+  SKIFF_RETURN_IF_ERROR(cluster::CheckNewImageName(options.name).status());
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  runtime::ByteSource tar = runtime::ReadFrom(STDIN_FILENO);
+  if (options.file != "-") {
+    SKIFF_ASSIGN_OR_RETURN(tar, cluster::LocalInputs().Open({options.file, /*is_rootfs=*/true}));
+  }
+  cluster::ImageConfig config;
+  if (!options.command.empty()) config.SetCommand(options.command);
+  const auto name = cluster::ImportRootfs(store.get(), tar, std::move(config), {options.name});
+  if (!name.ok()) return Annotate(name.status(), "cannot import " + options.file);
+  return PrintStoredImage("imported", *store, *name);
+}
+
+absl::Status ImageBuild(const ImageOptions& options) {
+  compose::Build build;
+  SKIFF_ASSIGN_OR_RETURN(build.image, cluster::CheckNewImageName(options.name));
+  build.context = options.context;
+  build.dockerfile = options.file;
+  build.target = options.target;
+  build.arguments = options.arguments;
+  SKIFF_RETURN_IF_ERROR(compose::EnsureImage(build, options.data_dir, /*rebuild=*/true).status());
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  return PrintStoredImage("built", *store, build.image);
+}
+
+absl::Status ImageSave(const ImageOptions& options) {
+  const bool to_output = options.file.empty() || options.file == "-";
+  if (to_output && isatty(STDOUT_FILENO) != 0) {
+    return absl::InvalidArgumentError("the archive would go to a terminal: use -o FILE or a pipe");
+  }
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  http::Cancellation cancellation;
+  const auto save = [&](int fd) {
+    return runtime::SaveImages(store.get(), options.images, fd, &cancellation);
+  };
+  if (to_output) return save(STDOUT_FILENO);
+  const CancelOnSignal interruption(&cancellation);
+  return WriteOutputFile(options.file, save);
+}
+
+absl::Status ImagePush(const ImageOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const auto puller, cluster::MakePuller(store.get(), options.registries));
+  runtime::PushRequest request;
+  request.image = options.source;
+  SKIFF_ASSIGN_OR_RETURN(
+      const std::string name,
+      cluster::CheckNewImageName(options.name.empty() ? request.image : options.name));
+  SKIFF_ASSIGN_OR_RETURN(request.destination, ParseReference(name));
+  if (request.destination.registry == runtime::kClusterRegistry) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        runtime::kClusterRegistry, " is no registry: name a destination after the image"));
+  }
+  request.credentials = DockerLoginsFor(request.destination);
+  request.progress = [](const std::string& line) { std::cerr << line << "\n"; };
+  http::Cancellation cancellation;
+  const CancelOnSignal interruption(&cancellation);
+  const auto digest = runtime::PushImage(store.get(), puller->config(), request, &cancellation);
+  if (!digest.ok()) return Annotate(digest.status(), "cannot push " + name);
+  std::cout << "pushed " << name << "@" << *digest << "\n";
   return absl::OkStatus();
 }
 
@@ -121,6 +215,12 @@ absl::Status ImageList(const ImageOptions& options) {
 absl::Status ImagePull(const ImageOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
   SKIFF_ASSIGN_OR_RETURN(const auto puller, cluster::MakePuller(store.get(), options.registries));
+  // Credential helpers must not inherit the blocked signals.
+  std::map<std::string, std::vector<runtime::RegistryCredential>> logins;
+  for (const std::string& name : options.images) {
+    SKIFF_ASSIGN_OR_RETURN(const ImageReference reference, ParseReference(name));
+    logins[name] = DockerLoginsFor(reference);
+  }
   http::Cancellation cancellation;
   const CancelOnSignal interruption(&cancellation);
   for (const std::string& name : options.images) {
@@ -129,7 +229,7 @@ absl::Status ImagePull(const ImageOptions& options) {
     {
       PullMeter meter;
       const auto progress = [&meter](const runtime::LayerProgress& layer) { meter.Update(layer); };
-      image = puller->Pull({name, {}, progress}, &cancellation);
+      image = puller->Pull({name, logins[name], progress}, &cancellation);
     }
     if (!image.ok()) return Annotate(image.status(), "cannot pull " + reference.Key());
     PrintImage("pulled", reference.Key(), *image);

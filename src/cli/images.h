@@ -12,14 +12,23 @@ namespace skiff::cli {
 
 struct ImageOptions {
   std::string data_dir;
-  std::string file;                 // load; "-" is standard input.
-  std::string name;                 // load
-  std::string registries;           // pull
-  std::vector<std::string> images;  // pull, rm
-  bool all = false;                 // prune
+  std::string file;                    // load, import, save, build; "-" is a standard stream.
+  std::string name;                    // load, import, build; push: the destination.
+  std::string registries;              // pull, push
+  std::vector<std::string> images;     // pull, rm, save
+  std::string source;                  // push
+  bool all = false;                    // prune
+  std::vector<std::string> command;    // import
+  std::string context = ".";           // build
+  std::string target;                  // build
+  std::vector<std::string> arguments;  // build
 };
 
 absl::Status ImageLoad(const ImageOptions& options);
+absl::Status ImageImport(const ImageOptions& options);
+absl::Status ImageBuild(const ImageOptions& options);
+absl::Status ImageSave(const ImageOptions& options);
+absl::Status ImagePush(const ImageOptions& options);
 absl::Status ImageList(const ImageOptions& options);
 absl::Status ImagePull(const ImageOptions& options);
 absl::Status ImageRemove(const ImageOptions& options);

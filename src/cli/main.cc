@@ -391,6 +391,26 @@ void AddImages(CLI::App& app, Arguments& args) {
       ->required();
   load->add_option("--name", args.image.name,
                    "NAME[:TAG] for an image that the file does not name");
+  CLI::App* import = add("import", "Make an image of a root file system", skiff::cli::ImageImport);
+  import->add_option("source", args.image.file, "A directory or a tar; - for standard input")
+      ->required();
+  import->add_option("name", args.image.name, "NAME[:TAG]")->required();
+  import->add_option("words", args.image.command, "After --: the image's default command");
+  CLI::App* build =
+      add("build", "Build a Dockerfile with buildah, podman or docker", skiff::cli::ImageBuild);
+  build->add_option("-t,--tag", args.image.name, "NAME[:TAG]")->required();
+  build->add_option("-f,--file", args.image.file, "Default: the context's Dockerfile");
+  build->add_option("--target", args.image.target, "The stage to build");
+  build->add_option("--build-arg", args.image.arguments, "NAME=VALUE")->allow_extra_args(false);
+  build->add_option("context", args.image.context, "Default: the current directory");
+  CLI::App* save =
+      add("save", "Write images as an OCI and docker save archive", skiff::cli::ImageSave);
+  save->add_option("-o,--output", args.image.file, "Default: standard output");
+  save->add_option("image", args.image.images, "Names or ids")->required();
+  CLI::App* push = add("push", "Push an image to a registry", skiff::cli::ImagePush);
+  push->add_option("--registries", args.image.registries, kRegistriesHelp);
+  push->add_option("image", args.image.source, "Its name or id")->required();
+  push->add_option("destination", args.image.name, "HOST/NAME[:TAG]; default: the image's name");
   add("list", "What is there", skiff::cli::ImageList)->alias("ls");
   CLI::App* pull = add("pull", "Pull images from their registries", skiff::cli::ImagePull);
   pull->add_option("--registries", args.image.registries, kRegistriesHelp);
