@@ -28,6 +28,8 @@ constexpr Bench kBenches[] = {
     {"boot", "a cluster opened, ready, closed", &Always<&Boot>},
     {"envtest-start", "envtest's control plane started, beside kube-apiserver", &EnvtestStart},
     {"job-latency", "a Job created until it is Complete, beside crun", &Always<&JobLatency>},
+    {"image-cache", "an unchanged image definition until its Job starts, beside a loaded image",
+     &ImageCache},
     {"image-pull", "an image pulled and unpacked, beside skopeo and umoci", &ImagePull},
     {"idle", "memory, CPU and wake-ups of skiff dev without pods", &Always<&Idle>},
     {"api-create", "pods created a second, beside etcd's puts", &ApiCreate},
