@@ -632,6 +632,191 @@ SKIFF_API skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_s
                                       const char* name, int64_t timeout_ms, char** result,
                                       skiff_error** error);
 
+/* ---- sandboxes --------------------------------------------------------------------------------
+ * A sandbox is a pod for untrusted code that stays up between commands; docs/sandboxes.md has the
+ * options and their defaults. `options` is NULL or a JSON object. A skiff_sandbox stands for one
+ * pod: once that has ended, calls return CONFLICT with the reason "SandboxEnded" and say why. The
+ * errors of files, and of programs that cannot start, have the errno's name as the reason in
+ * skiff_error_status_json: NOT_FOUND with "ENOENT", FORBIDDEN with "EACCES", INVALID with "EISDIR".
+ * Paths need not be UTF-8. A call that fails may have done part of its work, and is never retried.
+ * The handles may be used and freed after the cluster is closed. */
+
+typedef struct skiff_sandbox skiff_sandbox;
+typedef struct skiff_command skiff_command;
+
+/* Creates a sandbox and waits until it runs; a failure leaves no pod. Options: name, env, labels,
+ * workingDir, user, cpu, memory, disk, pids, network, userNamespace, strict, lifetimeMs,
+ * startTimeoutMs, podPatch. NOT_FOUND: the image. CONFLICT: the node refused it. TIMEOUT. */
+SKIFF_API skiff_code skiff_sandbox_create(skiff_cluster* cluster, const char* name_space,
+                                          const char* image, const char* options,
+                                          skiff_sandbox** sandbox, skiff_error** error);
+
+/* Opens a handle to an existing sandbox, and waits for one that is starting. NOT_FOUND. TIMEOUT. */
+SKIFF_API skiff_code skiff_sandbox_find(skiff_cluster* cluster, const char* name_space,
+                                        const char* name, int64_t timeout_ms,
+                                        skiff_sandbox** sandbox, skiff_error** error);
+
+/* The name of its pod; "" if `sandbox` is NULL. Does not block. */
+SKIFF_API const char* skiff_sandbox_name(const skiff_sandbox* sandbox);
+
+/* Kills every process, deletes the pod with its files, and waits for that. OK if it is gone. */
+SKIFF_API skiff_code skiff_sandbox_terminate(skiff_sandbox* sandbox, skiff_error** error);
+
+/* Frees the handle; the sandbox and its commands go on. */
+SKIFF_API void skiff_sandbox_free(skiff_sandbox** sandbox);
+
+typedef struct skiff_command_exit {
+  int exit_code; /* 128 + `signal` if a signal ended it. */
+  int signal;
+  int timed_out;
+  int oom_killed;
+} skiff_command_exit;
+
+/* `out` and `err` are the caller's (skiff_string_free). A zero byte follows each. */
+typedef struct skiff_command_result {
+  skiff_command_exit exit;
+  int truncated; /* Output beyond maxOutputBytes was dropped. */
+  char* out;
+  size_t out_size;
+  char* err;
+  size_t err_size;
+} skiff_command_result;
+
+/* Runs a command, which ends with NULL, and waits for it. `input` may be NULL if `input_size` is 0.
+ * Options: env, workingDir, user, timeoutMs, terminal ([COLUMNS, ROWS]), maxOutputBytes. A timeout
+ * kills the command and all its descendants, and is a result. */
+SKIFF_API skiff_code skiff_sandbox_exec(skiff_sandbox* sandbox, const char* const* command,
+                                        const char* options, const char* input, size_t input_size,
+                                        skiff_command_result* result, skiff_error** error);
+
+/* Returns once the command runs. Further options: openInput, background. */
+SKIFF_API skiff_code skiff_sandbox_start(skiff_sandbox* sandbox, const char* const* command,
+                                         const char* options, skiff_command** started,
+                                         skiff_error** error);
+
+/* The background commands: [{"id","command","exit"}]. "exit" is null while one runs, and then
+ * {"exitCode","signal","timedOut","oomKilled"}. */
+SKIFF_API skiff_code skiff_sandbox_commands(skiff_sandbox* sandbox, char** json,
+                                            skiff_error** error);
+
+/* Opens a handle to a background command, whose events begin with its kept output. NOT_FOUND. */
+SKIFF_API skiff_code skiff_sandbox_attach(skiff_sandbox* sandbox, int64_t id,
+                                          skiff_command** attached, skiff_error** error);
+
+typedef enum skiff_command_event_type {
+  SKIFF_COMMAND_STDOUT = 0,
+  SKIFF_COMMAND_STDERR = 1,
+  SKIFF_COMMAND_LOST = 2, /* `size` bytes of a background command's output were dropped here. */
+  SKIFF_COMMAND_EXIT = 3
+} skiff_command_event_type;
+
+typedef struct skiff_command_event {
+  skiff_command_event_type type;
+  char* data; /* Of output, and then the caller's (skiff_string_free); else NULL. */
+  size_t size;
+  skiff_command_exit exit;
+} skiff_command_event;
+
+/* The ID of a background command; else 0. Does not block. */
+SKIFF_API int64_t skiff_command_id(const skiff_command* command);
+
+/* A socket that becomes readable after skiff_command_next has returned TIMEOUT; -1 if `command` is
+ * NULL. It belongs to the handle. Does not block. */
+SKIFF_API int skiff_command_fd(const skiff_command* command);
+
+/* Takes the next event; after the last, the exit again. TIMEOUT: none came in time. */
+SKIFF_API skiff_code skiff_command_next(skiff_command* command, int64_t timeout_ms,
+                                        skiff_command_event* event, skiff_error** error);
+
+/* Queues input without waiting for the command. What exceeds 256 KiB is sent during later calls of
+ * skiff_command_next. CONFLICT: the input is closed. */
+SKIFF_API skiff_code skiff_command_write(skiff_command* command, const char* data, size_t size,
+                                         skiff_error** error);
+
+/* Ends the input after what is queued. A terminal gets Ctrl-D. */
+SKIFF_API skiff_code skiff_command_close_input(skiff_command* command, skiff_error** error);
+
+/* Sets the size of the terminal, if there is one. */
+SKIFF_API skiff_code skiff_command_resize(skiff_command* command, uint16_t columns, uint16_t rows,
+                                          skiff_error** error);
+
+/* SIGKILL goes to all descendants, and any other signal to the process group. */
+SKIFF_API skiff_code skiff_command_signal(skiff_command* command, int number, skiff_error** error);
+
+/* Kills the command and its descendants, unless it has ended or runs in the background. */
+SKIFF_API void skiff_command_free(skiff_command** command);
+
+/* The file functions have the options user, mode and maxBytes. A zero byte follows `*data`.
+ * EXHAUSTED: the file is larger than maxBytes. */
+SKIFF_API skiff_code skiff_sandbox_read_file(skiff_sandbox* sandbox, const char* path,
+                                             const char* options, char** data, size_t* size,
+                                             skiff_error** error);
+
+/* Replaces the content in place. Creates the file and its directories if they are missing. */
+SKIFF_API skiff_code skiff_sandbox_write_file(skiff_sandbox* sandbox, const char* path,
+                                              const char* data, size_t size, const char* options,
+                                              skiff_error** error);
+
+/* {"name","mode","size","modified","uid","gid","linkTarget"}, where "mode" is as st_mode and
+ * "modified" in seconds since 1970. Follows symbolic links. */
+SKIFF_API skiff_code skiff_sandbox_stat(skiff_sandbox* sandbox, const char* path,
+                                        const char* options, char** json, skiff_error** error);
+
+/* An array of those objects, sorted by name. They describe symbolic links themselves. */
+SKIFF_API skiff_code skiff_sandbox_list_files(skiff_sandbox* sandbox, const char* path,
+                                              const char* options, char** json,
+                                              skiff_error** error);
+
+/* Creates a directory with its parents; it may exist. */
+SKIFF_API skiff_code skiff_sandbox_make_directory(skiff_sandbox* sandbox, const char* path,
+                                                  const char* options, skiff_error** error);
+
+/* Removes a file, a link, or a directory with all that it holds. */
+SKIFF_API skiff_code skiff_sandbox_remove(skiff_sandbox* sandbox, const char* path,
+                                          const char* options, skiff_error** error);
+
+/* These two copy a file or a directory tree to exactly the destination path. `skipped`, which may
+ * be NULL, gets a JSON array of the source paths that were left out: devices, FIFOs and sockets,
+ * and on the way out links that could lead out of the destination. */
+SKIFF_API skiff_code skiff_sandbox_copy_in(skiff_sandbox* sandbox, const char* local_path,
+                                           const char* path, const char* options, char** skipped,
+                                           skiff_error** error);
+SKIFF_API skiff_code skiff_sandbox_copy_out(skiff_sandbox* sandbox, const char* path,
+                                            const char* local_path, const char* options,
+                                            char** skipped, skiff_error** error);
+
+/* Connects to a TCP port on the sandbox's loopback interface. `*fd` gets a stream socket, which the
+ * caller closes. UNAVAILABLE: nothing listens there. */
+SKIFF_API skiff_code skiff_sandbox_connect(skiff_sandbox* sandbox, uint16_t port, int* fd,
+                                           skiff_error** error);
+
+/* The next three are for a program that reaches a cluster with an HTTP client of its own, and do
+ * not block. This one returns the pod that skiff_sandbox_create would create. `portable` is for a
+ * Kubernetes other than Skiff. UNSUPPORTED: that could not enforce the options. */
+SKIFF_API skiff_code skiff_sandbox_manifest(const char* image, const char* options, int portable,
+                                            char** json, skiff_error** error);
+
+/* Reads a sandbox's pod. OK: it runs. UNAVAILABLE: it is starting, and what it waits for. Any other
+ * code: it will not run, and why. */
+SKIFF_API skiff_code skiff_sandbox_check(const char* pod, skiff_error** error);
+
+/* These callbacks run on the thread that calls a skiff_sandbox or skiff_command function, and may
+ * block. On failure they set `*error` with skiff_error_new. */
+typedef struct skiff_sandbox_link {
+  size_t size; /* sizeof(skiff_sandbox_link) */
+  void* context;
+  /* Hands over a stream socket that carries stdin and stdout of an exec in the pod with the command
+   * ["skiff:session", UID]. */
+  skiff_code (*open_session)(void* context, int* fd, skiff_error** error);
+  /* Hands over the pod of that name as it is now, in memory from malloc(3). */
+  skiff_code (*get_pod)(void* context, char** json, skiff_error** error);
+} skiff_sandbox_link;
+
+/* Opens a handle to the running sandbox `pod`. `link` is copied, and its context must outlive the
+ * handle and its commands. skiff_sandbox_terminate is UNSUPPORTED for it: delete the pod. */
+SKIFF_API skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbox_link* link,
+                                             skiff_sandbox** sandbox, skiff_error** error);
+
 /* ---- members and snapshots --------------------------------------------------------------------
  * Any member serves everything; a majority must be up for writes. Changes of the members may be
  * asked of any: it has the one that leads do them, and waits a few seconds for what is in their way

@@ -31,6 +31,7 @@
 #include "skiff/images.h"
 #include "skiff/members.h"
 #include "skiff/objects.h"
+#include "skiff/sandbox.h"
 #include "skiff/server_options.h"
 #include "skiff/types.h"
 
@@ -505,6 +506,19 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
       const ImageDefinition& /*definition*/, const ImageBuildOptions& /*options*/,
       std::function<void(absl::StatusOr<std::string>)> /*on_end*/) {
     return absl::UnimplementedError("this cluster does not build images");
+  }
+
+  // Creates a sandbox (skiff/sandbox.h) and waits until it runs; a failure leaves no pod behind.
+  // kNotFound: the image cannot be had. kAborted: the node refused it, and why. kDeadlineExceeded.
+  virtual absl::StatusOr<std::unique_ptr<Sandbox>> CreateSandbox(const SandboxOptions&) {
+    return absl::UnimplementedError("this cluster has no sandboxes");
+  }
+  // Returns a new handle to a sandbox, and waits for one that is starting. kNotFound. kAborted: it
+  // has ended, and why.
+  virtual absl::StatusOr<std::unique_ptr<Sandbox>> FindSandbox(
+      const std::string& /*name*/, const std::string& /*name_space*/ = "default",
+      absl::Duration /*timeout*/ = absl::Minutes(5)) {
+    return absl::UnimplementedError("this cluster has no sandboxes");
   }
 };
 

@@ -26,6 +26,7 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   if (all_nodes_ != nullptr) all_nodes_->Stop();
   gate_->AwaitEmpty();
   streams_.EndAll(closed);
+  sessions_.Stop();
   admin_.reset();
   if (api_threads_ != nullptr) api_threads_->Close();
   if (member_kubelet_ != nullptr) member_kubelet_->Close();

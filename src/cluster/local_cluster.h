@@ -37,6 +37,7 @@
 #include "cluster/workers/member_kubelet.h"
 #include "cluster/workers/worker_routes.h"
 #include "cluster/workloads/image_routes.h"
+#include "cluster/workloads/session_relay.h"
 #include "cluster/workloads/workload_calls.h"
 #include "node/limitation_log.h"
 #include "skiff/cluster.h"
@@ -96,6 +97,11 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   absl::StatusOr<std::string> Logs(const LogQuery& query) override;
   absl::StatusOr<JobResult> WaitJob(const ObjectRef& job, absl::Duration timeout) override;
 
+  absl::StatusOr<std::unique_ptr<Sandbox>> CreateSandbox(const SandboxOptions& options) override;
+  absl::StatusOr<std::unique_ptr<Sandbox>> FindSandbox(const std::string& name,
+                                                       const std::string& name_space,
+                                                       absl::Duration timeout) override;
+
   absl::Time Now() const override;
   uint64_t seed() const override { return seed_; }
   absl::Status Advance(absl::Duration duration) override {
@@ -145,6 +151,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
 
  private:
   class Acting;
+  class EmbeddedLink;
   friend ObjectCalls;
 
   template <typename Call>
@@ -283,6 +290,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   const std::shared_ptr<const apiserver::Authorizer> authorizer_ = FirstAuthorizer(overrides_);
   std::string url_;
   OpenStreams streams_;
+  SessionRelay sessions_;
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
 };
 

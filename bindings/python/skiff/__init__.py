@@ -9,6 +9,7 @@
 from . import errors as errors
 from ._library import lib as _lib
 from ._run import MAX_INPUT_BYTES
+from ._sandbox_library import SandboxEndedError
 from .client import Client, Job, connect
 from .cluster import Cluster, ContainerResult, JobResult, check_host
 from .dashboard import Dashboard
@@ -22,6 +23,9 @@ from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
 from .queues import Queue, QueueStatus
 from .results import ExecResult, JobOutput, MapResult
+from .sandbox import Sandbox
+from .sandbox_commands import Command
+from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo, Output
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
 from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
@@ -40,6 +44,8 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Audit", "Dashboard", "Datastore",
            "Client", "ExecResult", "Job", "JobOutput", "connect",
            "MAX_INPUT_BYTES", "MapResult",
+           "BackgroundCommand", "Command", "CommandExit", "CommandResult", "FileInfo", "Output",
+           "Sandbox", "SandboxEndedError",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",

@@ -20,8 +20,10 @@ from ._manifests import (
     read_file,
     set_process_runtime,
 )
+from ._sandbox_library import SandboxHandle
 from .client import Client
 from .harness import Harness
+from .sandbox import Sandbox
 from .streams import LogStream
 
 
@@ -120,6 +122,12 @@ class Embedded(Harness, Client):
         self._call(lib.skiff_image_save_container, text(namespace), text(pod), text(container),
                    text(name), ctypes.byref(out))
         return take(out).decode()
+
+    def _open_sandbox(self, pod: Object) -> Sandbox:
+        meta, out = pod["metadata"], ctypes.c_void_p()
+        self._call(lib.skiff_sandbox_find, text(meta["namespace"]), text(meta["name"]), 0,
+                   ctypes.byref(out))
+        return Sandbox(self, pod, SandboxHandle(out, self))
 
     def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
         self._call(lib.skiff_wait, text(kind), text(namespace), text(name), text(condition), 0)

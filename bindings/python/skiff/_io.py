@@ -21,6 +21,10 @@ class IO:
         """Calls a function that blocks briefly."""
         return function(*arguments)
 
+    async def acquire(self, function: Callable[..., T], *arguments: Any) -> T:
+        """Calls a function whose result has a `close` method."""
+        return function(*arguments)
+
     async def open(self, function: Callable[..., Stream[T]], *arguments: Any) -> Stream[T]:
         """Calls a function that opens a stream."""
         return function(*arguments)

@@ -3,9 +3,10 @@ from __future__ import annotations
 
 import collections
 import json
+import socket
 import time
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from . import errors
 from ._backend import Object, Reconnecting
@@ -208,29 +209,35 @@ class RemoteWatch(_Polled[Event], Reconnecting):
         return iterate_events(self)
 
 
+def open_websocket(transport: Transport, path: str, query: Query, protocol: str) -> Any:
+    """Returns a websocket.WebSocket that does not block."""
+    import websocket
+
+    host = transport.endpoint.host
+    host = f"[{host}]" if ":" in host else host
+    with transport.connection() as connected:
+        try:
+            # The socket is connected already, with TLS where the server has it.
+            opened = websocket.create_connection(
+                f"ws://{host}:{transport.endpoint.port}{transport.target(path, query)}",
+                socket=connected, subprotocols=[protocol], suppress_origin=True,
+                header=transport.endpoint.credentials(), redirect_limit=0)
+        except websocket.WebSocketException as error:
+            body = getattr(error, "resp_body", None) or f"cannot exec: {error}".encode()
+            raise status_error(getattr(error, "status_code", 503), body) from None
+    opened.settimeout(0)
+    return opened
+
+
 class ExecStream(_Polled[bytes]):
     """The messages of the protocol v4.channel.k8s.io, each led by its channel; b"" is the end."""
 
     def __init__(self, transport: Transport, pod_path: str, container: str,
                  command: list[str]) -> None:
-        import websocket
-
         super().__init__(transport)
-        target = transport.target(f"{pod_path}/exec", {
-            "container": container, "command": command, "stdout": "true", "stderr": "true"})
-        host = transport.endpoint.host
-        host = f"[{host}]" if ":" in host else host
-        with transport.connection() as self._socket:
-            try:
-                # The socket is connected already, with TLS where the server has it.
-                self._websocket = websocket.create_connection(
-                    f"ws://{host}:{transport.endpoint.port}{target}",
-                    socket=self._socket, subprotocols=["v4.channel.k8s.io"], suppress_origin=True,
-                    header=transport.endpoint.credentials(), redirect_limit=0)
-            except websocket.WebSocketException as error:
-                body = getattr(error, "resp_body", None) or f"cannot exec: {error}".encode()
-                raise status_error(getattr(error, "status_code", 503), body) from None
-        self._websocket.settimeout(0)
+        query = {"container": container, "command": command, "stdout": "true", "stderr": "true"}
+        self._websocket = open_websocket(transport, f"{pod_path}/exec", query, "v4.channel.k8s.io")
+        self._socket: socket.socket = self._websocket.sock
 
     def fileno(self) -> int:
         return self._socket.fileno()

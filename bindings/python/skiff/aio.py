@@ -16,7 +16,7 @@ import os
 from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _image_builds, _run, client, cluster, errors
+from . import _image_builds, _run, _sandbox_lifecycle, client, cluster, errors
 from ._arguments import Manifest, Manifests
 from ._async_io import AsyncIO
 from ._backend import Object, Stream
@@ -25,17 +25,19 @@ from ._manifests import command_words
 from ._operations import Operations
 from ._run import Content
 from .images import Image
+from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
+from .aio_sandbox import Command, OpeningSandbox, Sandbox
 from .limitations import HostLimitation
 from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult
 from .streams import Event
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing_extensions import Self, Unpack
 
     from ._map import Items, Task
 
-__all__ = ["Client", "Cluster", "Job", "Queue", "Watch", "connect"]
+__all__ = ["Client", "Cluster", "Command", "Job", "Queue", "Sandbox", "Watch", "connect"]
 
 
 class _Opened:
@@ -263,6 +265,15 @@ class Client(_Opened):
     def wait_jobs(self, names: Iterable[str], namespace: str = "",
                   timeout: float | None = None) -> AsyncGenerator[JobResult, None]:
         return self._operations.wait_jobs([*names], namespace, Deadline(timeout))
+
+    def sandbox(self, image: str, **options: Unpack[SandboxOptions]) -> OpeningSandbox:
+        return OpeningSandbox(self.sync, self._io, functools.partial(
+            _sandbox_lifecycle.create, self.sync, self._io, image, options))
+
+    def find_sandbox(self, name: str, namespace: str = "",
+                     timeout: float | None = START_TIMEOUT) -> OpeningSandbox:
+        return OpeningSandbox(self.sync, self._io, lambda: _sandbox_lifecycle.find(
+            self.sync, self._io, name, namespace or self.namespace, Deadline(timeout)))
 
     async def logs(self, pod: str, container: str | None = None, namespace: str = "",
                    offset: int = 0) -> bytes:

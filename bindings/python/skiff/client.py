@@ -7,7 +7,7 @@ from abc import abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _image_builds, _run, errors
+from . import _image_builds, _run, _sandbox_lifecycle, errors
 from ._arguments import Manifest, Manifests
 from ._backend import Backend, Object
 from ._io import IO, complete, iterate
@@ -18,6 +18,8 @@ from .images import Image
 from .queues import Queue
 from ._run import Content
 from .results import ExecResult, JobOutput, JobResult, MapResult
+from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
+from .sandbox import Sandbox
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -105,6 +107,12 @@ class Client(Backend):
 
     def _require_queues(self, namespace: str) -> None:
         """Raises UnsupportedError if the cluster has no queue controller."""
+
+    @abstractmethod
+    def _open_sandbox(self, pod: Object) -> Sandbox: ...
+
+    def _is_skiff(self) -> bool:
+        return True
 
     def apply(self, manifest: Manifests, namespace: str = "") -> builtins.list[dict[str, str]]:
         """As `kubectl apply`. Takes YAML or JSON text, dicts, model objects of the `kubernetes`
@@ -231,6 +239,32 @@ class Client(Backend):
         """Yields the results of many Jobs as they end. `timeout` is for all of them and counts from
         this call. Raises NotFoundError for a Job that does not exist."""
         return iterate(self._operations.wait_jobs([*names], namespace, Deadline(timeout)))
+
+    def sandbox(self, image: str, *, name: str | None = None, namespace: str = "",
+                env: Mapping[str, str] | None = None, working_dir: str | None = None,
+                user: int | str | None = None, cpu: float | str | None = None,
+                memory: int | str | None = None, disk: int | str | None = None,
+                pids: int | None = 512, network: bool = False, user_namespace: bool = True,
+                strict: bool = True, lifetime: float | None = 3600,
+                start_timeout: float | None = START_TIMEOUT,
+                labels: Mapping[str, str] | None = None,
+                pod_patch: Object | None = None) -> Sandbox:
+        """Creates a pod for untrusted code, and waits until it runs. It ends with `terminate`, or
+        by itself after `lifetime` seconds. Memory and disk are limited to 1Gi unless they are
+        given. With `strict` it does not start where the host cannot enforce all of this."""
+        given = SandboxOptions(
+            name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
+            memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
+            strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
+            pod_patch=pod_patch)
+        return self._open_sandbox(complete(_sandbox_lifecycle.create(self, IO(), image, given)))
+
+    def find_sandbox(self, name: str, namespace: str = "",
+                     timeout: float | None = START_TIMEOUT) -> Sandbox:
+        """Returns an existing sandbox, and waits for one that is starting. Raises NotFoundError, or
+        SandboxEndedError with the cause."""
+        return self._open_sandbox(complete(_sandbox_lifecycle.find(
+            self, IO(), name, namespace or self.namespace, Deadline(timeout))))
 
     def logs(self, pod: str, container: str | None = None, namespace: str = "",
              offset: int = 0) -> bytes:

@@ -16,8 +16,12 @@ from ._conditions import Condition
 from ._discovery import Discovery, Resource
 from ._http import Query, Transport
 from ._manifests import checked_patch, parse
+from ._plain_sandbox import PlainLink, PlainSandbox
+from ._remote_sandbox import PodLink
 from ._remote_streams import ExecStream, RemoteLogStream, RemoteWatch
+from ._sandbox_library import SandboxHandle
 from .client import Client
+from .sandbox import Sandbox
 
 _WRITE = {"fieldManager": "skiff", "fieldValidation": "Strict"}
 _MERGE_PATCH = "application/merge-patch+json"
@@ -51,6 +55,7 @@ class Connection(Client):
         self._transport = Transport(endpoint)
         self._discovery = Discovery(self._transport)
         self._features: builtins.list[str] | None = None
+        self._version: Object | None = None
         try:
             self._discovery.named("pods")  # Reports a wrong address or credential at once.
         except BaseException:
@@ -193,6 +198,16 @@ class Connection(Client):
                         name: str | None) -> str:
         return _remote_images.save_container(self._transport, self._path("pods", pod, namespace),
                                              container, name)
+
+    def _is_skiff(self) -> bool:
+        if self._version is None:
+            self._version = self._json("GET", "/version")
+        return self._version.get("gitCommit") == "skiff"
+
+    def _open_sandbox(self, pod: Object) -> Sandbox:
+        if pod["spec"]["containers"][0].get("command", [])[:1] == ["sleep"]:
+            return PlainSandbox(self, pod, SandboxHandle.over(PlainLink(self._transport, pod), pod))
+        return Sandbox(self, pod, SandboxHandle.over(PodLink(self._transport, pod), pod))
 
     def _is_open(self) -> bool:
         return self._transport.is_open

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/sandbox_words.h"
 #include "http/websocket_channels.h"
 
 namespace skiff::apiserver::http {
@@ -35,6 +36,7 @@ class ProcessChannels final : public ProcessSession, public WebSocketUser {
   // A moment later: kubectl up to 1.32 drops what comes before it has made its streams, which it
   // does once the connection stands.
   void Start() {
+    if (IsSandboxSession(request().command)) return Greet();  // Its client is never kubectl.
     PauseInput(true);
     loop_->PostAfter(absl::Milliseconds(10), [weak = weak_from_this()] {
       const auto self = std::static_pointer_cast<ProcessChannels>(weak.lock());

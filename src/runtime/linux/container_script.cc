@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/sandbox_words.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
@@ -260,6 +261,10 @@ void AddEnvironment(const std::vector<std::pair<std::string, std::string>>& env,
 }
 
 void AddArguments(const std::vector<std::string>& argv, Script* script) {
+  if (IsSandboxInit(argv) || IsSandboxSession(argv)) {
+    script->Step({IsSandboxInit(argv) ? "init" : "session-run", argv[1]});
+    return;
+  }
   for (const std::string& word : argv) script->Step({"arg", word});
   script->Step({"exec"});
 }

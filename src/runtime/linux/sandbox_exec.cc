@@ -17,11 +17,13 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/sandbox_words.h"
 #include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_runtime.h"
+#include "runtime/linux/session_launch.h"
 #include "runtime/rootless/launch.h"
 
 namespace skiff::runtime {
@@ -216,6 +218,7 @@ absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_u
   const std::string inside = absl::StrCat("/proc/self/fd/", process.get());
   const std::string group = Group(pod_uid, leaf);
   Script script;
+  if (IsSandboxSession(command)) AddSessionStep(cgroups_, leaf, group, process, &script);
   script.Step({"trywrite", "/proc/self/oom_score_adj", ReadRecord(inside + "/oom_score_adj")});
   if (cgroups_.usable()) {
     script.Step({"group", cgroups_.V2ForExec(group, ReadRecord(inside + "/cgroup"))});
@@ -310,13 +313,17 @@ absl::StatusOr<StreamEnds> SandboxRuntime::StartProcess(const std::string& pod_u
   StreamEnds ends;
   SKIFF_ASSIGN_OR_RETURN(ends.reserved, ReserveDescriptors(kProcessDescriptors));
   UniqueFd in, out, err;
-  if (request.stdin && !request.tty) {
+  if (IsSandboxSession(request.command)) {
+    SKIFF_ASSIGN_OR_RETURN(in, TakeSessionSocket(pod_uid, ShimVersionOf(pod_uid), request, &ends));
+  }
+  const bool has_pipes = !request.tty && !in.valid();
+  if (request.stdin && has_pipes) {
     SKIFF_RETURN_IF_ERROR(MakePipe(/*reads=*/true, &ends.input, &in));
   }
-  if (request.stdout && !request.tty) {
+  if (request.stdout && has_pipes) {
     SKIFF_RETURN_IF_ERROR(MakePipe(/*reads=*/false, &ends.output, &out));
   }
-  if (request.stderr && !request.tty) {
+  if (request.stderr && has_pipes) {
     SKIFF_RETURN_IF_ERROR(MakePipe(/*reads=*/false, &ends.error, &err));
   }
   SKIFF_ASSIGN_OR_RETURN(Entered entered, Enter(pod_uid, container, request.command, request.tty,

@@ -19,6 +19,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/list_directory.h"
+#include "base/sandbox_words.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
@@ -459,7 +460,8 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
     SKIFF_RETURN_IF_ERROR(DescribeRootlessPlace(dir, container, options_.process_env, &place));
   SKIFF_RETURN_IF_ERROR(MakeDirs(place.dir));
   SKIFF_RETURN_IF_ERROR(MakeDirs(absl::StrCat(pod.log_dir, "/", container.name)));
-  SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod_uid, leaf), container.resources, /*whole=*/true));
+  const bool whole = !IsSandboxInit(container.command);  // A sandbox outlives an OOM kill in it.
+  SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod_uid, leaf), container.resources, whole));
   place.v1_tasks = cgroups_.V1Tasks(Group(pod_uid, leaf));
   if (devices_ && !container.privileged) {
     SKIFF_RETURN_IF_ERROR(RestrictDevices(*devices_, container, place.group));

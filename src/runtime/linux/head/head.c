@@ -653,6 +653,7 @@ void forget_words(void) { set_command_line("pause", strlen("pause")); }
 int main(int argc, char** argv) {
   words = argv[0];
   words_size = (size_t)(argv[argc - 1] + strlen(argv[argc - 1]) - argv[0]);
+  if (argc == 2 && strcmp(argv[0], "skiff-init") == 0) return run_init(argv[1]);
   /* What the host left open is not a pod's business, nor is this program itself. */
   close_range(3, ~0U, 0);
   if (argc == 2 && strcmp(argv[1], "enter") == 0) return admit_for_another();

@@ -41,6 +41,15 @@ extern int in_group;
  * only on failure: what failed, and why. */
 const char* run_script(int file);
 
+/* Executes one step, with one word or with none if `word` is NULL. Returns NULL, or what failed. */
+const char* run_step(const char* op, char* word);
+
+/* Sees each step of a script first (session.c). Returns 1 if the step needs nothing more. */
+int session_step(char** words, int count);
+
+/* `skiff-init SECONDS`, the first process of a sandbox (init.c). Returns the exit code. */
+int run_init(const char* seconds);
+
 /* Writes to kReport. */
 void report(const char* why);
 

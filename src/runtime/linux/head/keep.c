@@ -4,7 +4,7 @@
  *
  *   "terminal"           with the descriptor of its other side, if there is one
  *   "ok" or "err WHY"    whether the program was started
- *   "exit CODE"          128 + signal if that ended it
+ *   "exit CODE SIGNAL"   CODE is 128 + SIGNAL if a signal ended it
  *
  * and hears one byte: a signal for the program and what it started. When the manager hangs up, or
  * is gone, that is SIGHUP. */
@@ -104,8 +104,9 @@ static void keep(pid_t pid) {
   while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
   }
   char text[32];
-  snprintf(text, sizeof text, "exit %d",
-           WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
+  snprintf(text, sizeof text, "exit %d %d",
+           WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status),
+           WIFSIGNALED(status) ? WTERMSIG(status) : 0);
   if (started) tell(text);
   _exit(0);
 }

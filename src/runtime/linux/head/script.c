@@ -719,6 +719,14 @@ static int execute(struct step* s) {
   return execute_file_system_step(op, w, n);
 }
 
+const char* run_step(const char* op, char* word) {
+  static struct step s;
+  s.words[0] = (char*)op;
+  s.words[1] = word;
+  s.count = word == NULL ? 1 : 2;
+  return execute(&s) == 0 ? NULL : problem;
+}
+
 /* The whole file, in memory that is never freed: execve takes care of it. */
 static char* read_all(int file, size_t* size) {
   struct stat info;
@@ -757,7 +765,7 @@ const char* run_script(int file) {
       s.words[i] = bytes + at + 4;
       at += 4 + (size_t)s.sizes[i] + 1;
     }
-    result = execute(&s);
+    result = session_step(s.words, s.count) ? 0 : execute(&s);
   }
   return problem;
 }

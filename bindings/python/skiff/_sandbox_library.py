@@ -1,0 +1,180 @@
+"""The sandbox functions of the C interface: their declarations, errors and handles."""
+from __future__ import annotations
+
+import _thread
+import ctypes
+import errno
+import functools
+import json
+import math
+import weakref
+from collections.abc import Callable
+from typing import Any, Protocol
+
+from . import errors
+from ._backend import Object
+from ._library import Handle, lib, take
+
+
+class SandboxEndedError(errors.ConflictError):
+    """The sandbox has ended, with its files and commands. The message says why."""
+
+
+class CommandEvent(ctypes.Structure):
+    """skiff_command_event, with the fields of its skiff_command_exit."""
+
+    _fields_ = (("type", ctypes.c_int), ("data", ctypes.c_void_p), ("size", ctypes.c_size_t),
+                ("exit_code", ctypes.c_int), ("signal", ctypes.c_int), ("timed_out", ctypes.c_int),
+                ("oom_killed", ctypes.c_int))
+
+
+_V, _S, _I, _L = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int, ctypes.c_int64
+_Z, _H, _PV = ctypes.c_size_t, ctypes.c_uint16, ctypes.POINTER(ctypes.c_void_p)
+_OPEN_SESSION = ctypes.CFUNCTYPE(_I, _V, ctypes.POINTER(_I), _PV)
+_GET_POD = ctypes.CFUNCTYPE(_I, _V, _PV, _PV)
+# Each returns a code, and takes an error after these arguments.
+_FALLIBLE: dict[str, tuple[Any, ...]] = {
+    "sandbox_manifest": (_S, _S, _I, _PV),
+    "sandbox_check": (_S,),
+    "sandbox_find": (_V, _S, _S, _L, _PV),
+    "sandbox_from_link": (_S, _V, _PV),
+    "sandbox_start": (_V, ctypes.POINTER(_S), _S, _PV),
+    "sandbox_commands": (_V, _PV),
+    "sandbox_attach": (_V, _L, _PV),
+    "sandbox_read_file": (_V, _S, _S, _PV, ctypes.POINTER(_Z)),
+    "sandbox_write_file": (_V, _S, _S, _Z, _S),
+    "sandbox_stat": (_V, _S, _S, _PV),
+    "sandbox_list_files": (_V, _S, _S, _PV),
+    "sandbox_make_directory": (_V, _S, _S),
+    "sandbox_remove": (_V, _S, _S),
+    "sandbox_copy_in": (_V, _S, _S, _S, _PV),
+    "sandbox_copy_out": (_V, _S, _S, _S, _PV),
+    "sandbox_connect": (_V, _H, ctypes.POINTER(_I)),
+    "command_next": (_V, _L, ctypes.POINTER(CommandEvent)),
+    "command_write": (_V, _S, _Z),
+    "command_close_input": (_V,),
+    "command_resize": (_V, _H, _H),
+    "command_signal": (_V, _I),
+}
+for _name, (_result, *_arguments) in {
+        **{name: (_I, *arguments, _PV) for name, arguments in _FALLIBLE.items()},
+        "sandbox_free": (None, _PV), "command_free": (None, _PV),
+        "command_id": (_L, _V), "command_fd": (_I, _V)}.items():
+    _function = getattr(lib, f"skiff_{_name}")
+    _function.restype, _function.argtypes = _result, _arguments
+
+_strdup = ctypes.CFUNCTYPE(_V, _S)(("strdup", ctypes.CDLL(None)))
+
+
+@functools.cache
+def _os_error_class(ours: type[errors.SkiffError], number: int) -> type[Any]:
+    builtin = type(OSError(number, ""))
+    return type(builtin.__name__, (ours, builtin), {"__module__": "skiff"})
+
+
+def specific(error: errors.SkiffError) -> errors.SkiffError:
+    """Returns a file's error as one that is also FileNotFoundError, PermissionError and so on."""
+    if error.reason == "SandboxEnded":
+        return SandboxEndedError(str(error), error.status)
+    number = getattr(errno, error.reason, None)
+    if not isinstance(number, int):
+        return error
+    both: errors.SkiffError = _os_error_class(type(error), number)(str(error), error.status)
+    setattr(both, "errno", number)  # noqa: B010 - SkiffError itself has no such attribute.
+    return both
+
+
+def call(function: Any, *arguments: Any) -> None:
+    error = ctypes.c_void_p()
+    if code := function(*arguments, ctypes.byref(error)):
+        raise specific(errors.of(code, error))
+
+
+def options(**given: Any) -> bytes:
+    """The C interface takes null for an option's default."""
+    return json.dumps(given, allow_nan=False).encode()
+
+
+def milliseconds(seconds: float | None) -> int:
+    """None is no limit, and a negative time is 0."""
+    return -1 if seconds is None else math.ceil(max(min(seconds, 1e12), 0) * 1000)
+
+
+def manifest(image: bytes | None, encoded_options: bytes, portable: bool) -> Object:
+    out = ctypes.c_void_p()
+    call(lib.skiff_sandbox_manifest, image, encoded_options, portable, ctypes.byref(out))
+    pod: Object = json.loads(take(out))
+    return pod
+
+
+def why_starting(pod: Object) -> str | None:
+    """Returns what a sandbox's pod waits for, or None if it runs. Raises if it never will."""
+    try:
+        call(lib.skiff_sandbox_check, json.dumps(pod).encode())
+    except errors.UnavailableError as starting:
+        return str(starting)
+    return None
+
+
+def free_handle(handle: Handle, free: Any) -> None:
+    handle.close(lambda pointer: free(ctypes.byref(pointer)))
+
+
+class Link(Protocol):
+    """The callbacks of skiff_sandbox_link."""
+
+    def open_session(self) -> int: ...
+    def get_pod(self) -> Object: ...
+
+
+class _LinkStruct(ctypes.Structure):
+    _fields_ = (("size", _Z), ("context", _V), ("open_session", _OPEN_SESSION),
+                ("get_pod", _GET_POD))
+
+
+def _callback(produce: Callable[[], int]) -> Callable[..., int]:
+    def run(_: Any, out: Any, error: Any) -> int:
+        try:
+            out[0] = produce()
+        except BaseException as raised:  # noqa: BLE001 - no exception may pass through C.
+            if isinstance(raised, KeyboardInterrupt):
+                _thread.interrupt_main()
+            code = (raised if isinstance(raised, errors.SkiffError) else errors.InternalError).code
+            error[0] = lib.skiff_error_new(code, str(raised).encode(errors="replace"))
+            return code
+        return 0
+
+    return run
+
+
+class SandboxHandle:
+    """A skiff_sandbox, which is freed with this object. `keep` lives as long."""
+
+    def __init__(self, pointer: ctypes.c_void_p, keep: object) -> None:
+        self._keep = keep
+        self._handle = Handle(pointer, lambda: ValueError("the sandbox's handle is closed"))
+        weakref.finalize(self, free_handle, self._handle, lib.skiff_sandbox_free).atexit = False
+
+    @classmethod
+    def over(cls, link: Link, pod: Object) -> SandboxHandle:
+        get_pod = _callback(lambda: _strdup(json.dumps(link.get_pod()).encode()))
+        struct = _LinkStruct(ctypes.sizeof(_LinkStruct), None,
+                             _OPEN_SESSION(_callback(link.open_session)), _GET_POD(get_pod))
+        out = ctypes.c_void_p()
+        call(lib.skiff_sandbox_from_link, json.dumps(pod).encode(), ctypes.byref(struct),
+             ctypes.byref(out))
+        return cls(out, struct)
+
+    def call(self, function: Any, *arguments: Any) -> None:
+        with self._handle as pointer:
+            call(function, pointer, *arguments)
+
+    def open(self, function: Any, *arguments: Any) -> ctypes.c_void_p:
+        """A call whose last output is a pointer."""
+        out = ctypes.c_void_p()
+        self.call(function, *arguments, ctypes.byref(out))
+        return out
+
+    def ask(self, function: Any, *arguments: Any) -> Any:
+        """A call whose last output is a JSON text."""
+        return json.loads(take(self.open(function, *arguments)))

@@ -1,0 +1,111 @@
+"""Creates, finds and deletes the pods of sandboxes, for every backend and both calling styles."""
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, TypedDict
+
+from . import errors
+from ._arguments import text
+from ._backend import Object, failure, name_selector
+from ._io import IO
+from ._library import Deadline
+from ._sandbox_library import SandboxEndedError, manifest, milliseconds, options, why_starting
+
+if TYPE_CHECKING:
+    from .client import Client
+
+START_TIMEOUT = 300
+_DELETE_TIMEOUT = 60
+
+
+class SandboxOptions(TypedDict, total=False):
+    """The keyword arguments of Client.sandbox."""
+
+    name: str | None
+    namespace: str
+    env: Mapping[str, str] | None
+    working_dir: str | None
+    user: int | str | None
+    cpu: float | str | None
+    memory: int | str | None
+    disk: int | str | None
+    pids: int | None
+    network: bool
+    user_namespace: bool
+    strict: bool
+    lifetime: float | None
+    start_timeout: float | None
+    labels: Mapping[str, str] | None
+    pod_patch: Object | None
+
+
+def _encode(given: SandboxOptions) -> bytes:
+    if unknown := given.keys() - SandboxOptions.__annotations__.keys():
+        raise TypeError(f"sandbox() got an unexpected keyword argument {min(unknown)!r}")
+    return options(
+        name=given.get("name"), env=dict(given.get("env") or {}),
+        labels=dict(given.get("labels") or {}), workingDir=given.get("working_dir"),
+        user=given.get("user"), cpu=given.get("cpu"), memory=given.get("memory"),
+        disk=given.get("disk"), pids=(given["pids"] or 0) if "pids" in given else None,
+        network=given.get("network"), userNamespace=given.get("user_namespace"),
+        strict=given.get("strict"), podPatch=given.get("pod_patch"),
+        lifetimeMs=milliseconds(given["lifetime"]) if "lifetime" in given else None,
+        startTimeoutMs=milliseconds(given.get("start_timeout", START_TIMEOUT)))
+
+
+class _NewPod:
+    """Closing it deletes the pod, which is how IO.acquire cleans up after a cancelled task."""
+
+    def __init__(self, client: Client, image: str, given: SandboxOptions) -> None:
+        self._client = client
+        self.namespace = given.get("namespace") or client.namespace
+        pod = manifest(text(image), _encode(given), portable=not client._is_skiff())
+        self.name: str = client.create(pod, self.namespace)["metadata"]["name"]
+
+    def close(self) -> None:
+        with contextlib.suppress(errors.SkiffError):
+            self._client.delete("pods", self.name, self.namespace, grace=0)
+
+
+async def create(client: Client, io: IO, image: str, given: SandboxOptions) -> Object:
+    """Returns the pod once it runs. A failure leaves no pod."""
+    deadline = Deadline(given.get("start_timeout", START_TIMEOUT))
+    new = await io.acquire(_NewPod, client, image, given)
+    try:
+        return await find(client, io, new.name, new.namespace, deadline)
+    except BaseException:
+        await io.call(new.close)
+        raise
+
+
+async def find(client: Client, io: IO, name: str, namespace: str, deadline: Deadline) -> Object:
+    """Returns the pod once it runs."""
+    with await io.open(client.watch, "pods", namespace, None, name_selector(name)) as changes:
+        pod = await io.call(client.get, "pods", name, namespace)
+        while (waiting := why_starting(pod)) is not None:
+            event = await io.next(changes, deadline.left())
+            if event is None:
+                raise failure(errors.TimeoutError, 504, "Timeout", f"timed out: {waiting}")
+            if event.type == "DELETED":
+                raise failure(SandboxEndedError, 409, "SandboxEnded",
+                              f"sandbox {name} has ended: its pod was deleted")
+            pod = event.object
+        return pod
+
+
+async def terminate(client: Client, io: IO, name: str, namespace: str, uid: str) -> None:
+    """Deletes the pod, unless it is a later one of the same name, and waits until it is gone."""
+    deadline = Deadline(_DELETE_TIMEOUT)
+    with await io.open(client.watch, "pods", namespace, None, name_selector(name)) as changes:
+        try:
+            if (await io.call(client.get, "pods", name, namespace))["metadata"]["uid"] != uid:
+                return
+        except errors.NotFoundError:
+            return
+        await io.call(client.delete, "pods", name, namespace)
+        while (event := await io.next(changes, deadline.left())) is not None:
+            if event.type == "DELETED":
+                return
+    raise failure(errors.TimeoutError, 504, "Timeout",
+                  f"timed out waiting for the node of sandbox {name} to stop it")

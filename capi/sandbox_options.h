@@ -1,0 +1,21 @@
+// The handle of a sandbox, and the JSON options of its functions.
+#pragma once
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "capi/skiff.h"
+#include "skiff/sandbox.h"
+
+struct skiff_sandbox {
+  std::unique_ptr<skiff::Sandbox> sandbox;
+};
+
+namespace skiff::capi {
+
+// `json` may be null. kInvalidArgument names the option that is unknown or has the wrong type.
+absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char* json);
+absl::StatusOr<CommandOptions> ReadCommandOptions(const char* const* command, const char* json);
+absl::StatusOr<FileOptions> ReadFileOptions(const char* json);
+
+}  // namespace skiff::capi

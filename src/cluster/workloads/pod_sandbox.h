@@ -1,0 +1,30 @@
+// Sandbox for one pod, over any way to reach it: in this process, or through a binding's HTTP
+// client. Each call opens a session of its own.
+//
+// Threads: as Sandbox.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/unique_fd.h"
+#include "cluster/workloads/sandbox_pod.h"
+#include "skiff/sandbox.h"
+
+namespace skiff::cluster {
+
+// The calls block, and any thread may make them.
+class SandboxLink {
+ public:
+  virtual ~SandboxLink() = default;
+  // Returns a stream socket with a new session in the pod.
+  virtual absl::StatusOr<UniqueFd> OpenSession() = 0;
+  // Returns the pod that has the sandbox's name now.
+  virtual absl::StatusOr<corev1::Pod> GetPod() = 0;
+  // As Sandbox::Terminate.
+  virtual absl::Status DeletePod() = 0;
+};
+
+std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link);
+
+}  // namespace skiff::cluster

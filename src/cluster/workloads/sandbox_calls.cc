@@ -1,0 +1,114 @@
+// The sandboxes of an embedded cluster.
+#include "absl/strings/str_cat.h"
+#include "api/codec.h"
+#include "apiserver/http/pod_host.h"
+#include "base/status.h"
+#include "cluster/local_cluster.h"
+#include "cluster/workloads/pod_sandbox.h"
+
+namespace skiff::cluster {
+namespace {
+
+constexpr absl::Duration kLongestSandboxDeletion = absl::Minutes(1);
+
+// Waits while the sandbox is starting, and returns its pod once it runs.
+absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
+                                            absl::Duration timeout) {
+  const auto has_settled = [](const api::Object& pod) {
+    return !absl::IsUnavailable(StateOfSandbox(pod.As<corev1::Pod>()));
+  };
+  const absl::Status waited = objects.WaitUntil(ref, has_settled, "the start", timeout);
+  if (!absl::IsDeadlineExceeded(waited)) SKIFF_RETURN_IF_ERROR(waited);
+  SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr pod, objects.Get(ref));
+  const absl::Status state = StateOfSandbox(pod->As<corev1::Pod>());
+  if (absl::IsUnavailable(state)) {
+    return absl::DeadlineExceededError(absl::StrCat("timed out: ", state.message()));
+  }
+  SKIFF_RETURN_IF_ERROR(state);
+  return pod;
+}
+
+}  // namespace
+
+class LocalCluster::EmbeddedLink final : public SandboxLink {
+ public:
+  EmbeddedLink(LocalCluster* cluster, api::ObjectPtr pod)
+      : cluster_(cluster),
+        gate_(cluster->gate_),
+        pod_(std::move(pod)),
+        ref_{"pods", pod_->meta().namespace_(), pod_->meta().name()} {}
+
+  absl::StatusOr<UniqueFd> OpenSession() override {
+    return WhileOpen([&]() -> absl::StatusOr<UniqueFd> {
+      const auto& pod = pod_->As<corev1::Pod>();
+      SKIFF_ASSIGN_OR_RETURN(client::NodeApi * node,
+                             apiserver::http::HostOf(pod, cluster_->AllNodes()));
+      return cluster_->sessions_.Open(node, pod, kSandboxContainer);
+    });
+  }
+
+  absl::StatusOr<corev1::Pod> GetPod() override {
+    return WhileOpen([&]() -> absl::StatusOr<corev1::Pod> {
+      SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr pod, cluster_->objects_->Get(ref_));
+      return pod->As<corev1::Pod>();
+    });
+  }
+
+  absl::Status DeletePod() override {
+    return WhileOpen([&]() -> absl::Status {
+      Objects& objects = *cluster_->objects_;
+      const auto is_another = [uid = pod_->meta().uid()](const api::Object& pod) {
+        return pod.meta().uid() != uid;
+      };
+      const absl::StatusOr<api::ObjectPtr> now = objects.Get(ref_);
+      absl::Status status = now.status();
+      if (status.ok() && is_another(**now)) return status;
+      if (status.ok()) status = objects.Delete(ref_, std::nullopt);
+      if (status.ok())
+        status = objects.WaitUntil(ref_, is_another, "delete", kLongestSandboxDeletion);
+      return absl::IsNotFound(status) ? absl::OkStatus() : status;
+    });
+  }
+
+ private:
+  // The gate outlives the cluster.
+  template <typename Call>
+  std::invoke_result_t<Call> WhileOpen(Call call) {
+    const Gate::Pass pass(gate_.get());
+    if (!pass.entered()) return Closed();
+    return cluster_->Inside(call);
+  }
+
+  LocalCluster* const cluster_;
+  const std::shared_ptr<Gate> gate_;
+  const api::ObjectPtr pod_;
+  const ObjectRef ref_;
+};
+
+absl::StatusOr<std::unique_ptr<Sandbox>> LocalCluster::CreateSandbox(
+    const SandboxOptions& options) {
+  return Inside([&]() -> absl::StatusOr<std::unique_ptr<Sandbox>> {
+    SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
+                           ManifestOfSandbox(options, /*portable=*/false));
+    SKIFF_ASSIGN_OR_RETURN(const std::string stored,
+                           objects_->Create(manifest, options.name_space));
+    corev1::Pod created;
+    SKIFF_RETURN_IF_ERROR(api::DecodeJson(stored, &created));
+    const ObjectRef ref{"pods", created.metadata().namespace_(), created.metadata().name()};
+    auto sandbox = FindSandbox(ref.name, ref.name_space, options.start_timeout);
+    if (!sandbox.ok()) objects_->Delete(ref, 0).IgnoreError();
+    return sandbox;
+  });
+}
+
+absl::StatusOr<std::unique_ptr<Sandbox>> LocalCluster::FindSandbox(const std::string& name,
+                                                                   const std::string& name_space,
+                                                                   absl::Duration timeout) {
+  return Inside([&]() -> absl::StatusOr<std::unique_ptr<Sandbox>> {
+    SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr pod,
+                           AwaitSandbox(*objects_, {"pods", name_space, name}, timeout));
+    return MakePodSandbox(pod->As<corev1::Pod>(), std::make_shared<EmbeddedLink>(this, pod));
+  });
+}
+
+}  // namespace skiff::cluster

@@ -1,0 +1,84 @@
+/* What the files of a sandbox session share. session_protocol.h describes the protocol.
+ *
+ * The shim forks one process for a session, with the client's socket as standard input. That
+ * process stays outside the container. For a command or for files it forks a child, which goes on
+ * with the script of an ordinary exec (keep.c) and reports to its parent instead of the runtime. */
+#ifndef SKIFF_SESSION_H
+#define SKIFF_SESSION_H
+
+#include <stddef.h>
+#include <sys/types.h>
+
+#include "head.h"
+#include "session_protocol.h"
+
+enum { kClient = 0 };
+
+/* KEY=VALUE words, each ended by a zero byte. */
+struct request {
+  char* words;
+  size_t size;
+};
+
+/* The words of the step "session". */
+struct session_place {
+  const char* commands_dir; /* Has a socket for each background command. */
+  const char* group;        /* The container's v2 cgroup; empty if there is none. */
+  const char* oom_file;     /* The cgroup file that counts the container's OOM kills. */
+  int container;            /* A pidfd of the container's first process. */
+};
+
+/* ---- session_io.c. These calls block; 0, or -1 and errno. ---- */
+
+int write_exactly(int fd, const void* bytes, size_t size);
+int read_exactly(int fd, void* bytes, size_t size);
+void encode_header(char* header, int type, size_t size);
+size_t payload_size(const char* header);
+int send_frame(int type, const void* payload, size_t size);
+/* Sends the errno `error`. The message is `what`, followed by the error's text if `explain`. */
+int send_failure(int error, const char* what, int explain);
+/* Sends errno with `what`, and exits. */
+_Noreturn void end_session(const char* what);
+
+/* Frees the previous words, and reads the client's next request. */
+int read_request(struct request* request);
+/* Returns the first value of `key` after the value `after`, which may be NULL; or NULL. */
+char* next_value(const struct request* request, const char* key, const char* after);
+/* Returns the first value of `key`, or "". */
+char* value_of(const struct request* request, const char* key);
+
+/* Opens a path in the container. Links in /proc that lead to a process's files are refused. */
+int open_in_root(const char* path, int flags, mode_t mode);
+/* The same for a regular file, without blocking. EISDIR for a directory, ENXIO for other types. */
+int open_regular(const char* path, int flags, mode_t mode);
+
+/* ---- the other files ---- */
+
+/* Forks the keeper, with `streams` as its standard streams. Returns its PID and sets `channel`; in
+ * the keeper, returns 0. Exits on failure. */
+pid_t fork_keeper(const int streams[3], int* channel);
+/* Splits a keeper's message "err WHY" into an errno, which is returned, and `why`. */
+int parse_start_error(const char* text, const char** why);
+/* Connects to a background command and sends it `text`, with `fd` unless that is -1. Returns the
+ * connection, or -1. */
+int call_command(const char* commands_dir, long id, const char* text, int fd);
+
+/* Runs the request "exec" and exits. Returns only in the keeper, with the command's cgroup. */
+char* supervise_command(const struct session_place* place, const struct request* request);
+
+/* Serves file requests in the container, and exits. */
+_Noreturn void serve_files(void);
+
+/* Serves the request "connect", and exits. */
+_Noreturn void serve_port(int port);
+
+/* Changes to "USER" or "USER:GROUP", by name or number. Returns "HOME=DIR", or NULL and errno:
+ * ESRCH if the container has no such name. */
+char* switch_user(const char* user);
+/* Clears the effective capabilities unless the user is root. 0, or -1 and errno. */
+int drop_effective_capabilities(void);
+
+/* The step "init": executes this program as `skiff-init SECONDS`. */
+_Noreturn void start_init(char* seconds);
+
+#endif

@@ -1,0 +1,52 @@
+/* The protocol of a sandbox session, between a client and the pod's shim. C and C++ include it.
+ *
+ * A session is one byte stream. A frame is a type byte, a four-byte big-endian length and a
+ * payload. Numbers in payloads are decimal. The client begins with a request, whose payload is a
+ * list of KEY=VALUE words, each ended by a zero byte. An unknown key is an error. The response
+ * begins with kFrameOk or kFrameFailure.
+ *
+ *   op=exec     arg... env... cwd user timeout(ms) stdin tty("COLUMNS ROWS") background
+ *               kFrameOk has the ID of a background command. Output follows, and then kFrameExit.
+ *   op=attach   id. As exec, beginning with the output that a background command has kept.
+ *   op=list     A kFrameEntry for each background command, then kFrameOk.
+ *   op=connect  port. After kFrameOk the stream is the TCP connection, without frames.
+ *   op=files    user. Further requests follow, each answered last by kFrameOk or kFrameFailure:
+ *     op=stat     path. A kFrameEntry.
+ *     op=readdir  path. A kFrameEntry for each file.
+ *     op=read     path. A kFrameEntry, then kFrameData.
+ *     op=write    path mode. After a first kFrameOk the client sends kFrameData and kFrameDataEnd.
+ *     op=mkdir    path mode
+ *     op=symlink  path target
+ *     op=remove   path */
+#ifndef SKIFF_SESSION_PROTOCOL_H
+#define SKIFF_SESSION_PROTOCOL_H
+
+enum {
+  kFrameRequest = 'R',
+  kFrameOk = 'S',
+  kFrameFailure = 'F',   /* "ERRNO MESSAGE". A relay sends the errno 0 if it has no session. */
+  kFrameData = 'D',      /* stdin, stdout or a file's content */
+  kFrameErrorData = 'E', /* stderr */
+  kFrameDataEnd = 'Z',
+  kFrameCredit = 'C', /* How many bytes of stdin the command has taken. */
+  kFrameLost = 'L',   /* How many bytes of output were dropped at this point. */
+  kFrameResize = 'W', /* "COLUMNS ROWS" */
+  kFrameSignal = 'K',
+  kFrameExit = 'X', /* "CODE SIGNAL TIMED_OUT OOM_KILLED" */
+  /* Of a command: "ID ENDED", the fields of kFrameExit, and the arguments.
+   * Of a file: "MODE SIZE MTIME UID GID", the name, and a link's target.
+   * A zero byte ends each of these parts. */
+  kFrameEntry = 'N'
+};
+
+enum {
+  kFrameHeaderBytes = 5,
+  kMaxRequestBytes = 4 << 20,
+  kMaxPayloadBytes = 64 << 10, /* Of every frame but a request and a file's content. */
+  /* A client sends at most this much stdin ahead of its credits. The shim can therefore always
+   * read, and sees a signal or a hang-up although the command does not read. */
+  kInputWindowBytes = 256 << 10,
+  kLifetimeExitCode = 124 /* Of a sandbox's init process, when the lifetime has ended. */
+};
+
+#endif

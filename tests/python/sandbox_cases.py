@@ -1,0 +1,280 @@
+"""What a sandbox does however it is reached. sandbox_test.py runs these cases for each way."""
+
+import os
+import pathlib
+import signal
+import socket
+import time
+
+import skiff
+from support import eventually, temporary_directory
+from support.image import IMAGE
+
+SOON = 60
+
+
+class SharedSandbox:
+    """A subclass provides `client`. Its cases share `box`."""
+
+    @classmethod
+    def open_box(cls):
+        cls.box = cls.client.sandbox(IMAGE, env={"KEPT": "$(HOME)"}, working_dir="/work")
+        cls.addClassCleanup(cls.box.terminate)
+        cls.box.write_file("/etc/passwd",
+                           "root:x:0:0::/root:/bin/sh\nann:x:1000:100::/ann:/bin/sh\n")
+        cls.box.write_file("/etc/group", "users:x:100:\nextra:x:7:bob,ann\n")
+
+    def sandbox(self, **options):
+        box = self.client.sandbox(IMAGE, **options)
+        self.addCleanup(box.terminate)
+        return box
+
+    def output(self, command, **options):
+        done = self.box.exec(command, **options)
+        self.assertEqual((done.exit_code, done.stderr), (0, b""))
+        return done.stdout.decode()
+
+    def runs(self, marker):
+        return marker in self.output(["ps"])
+
+    def read_until(self, running, wanted):
+        seen = b""
+        while wanted not in seen:
+            event = running.next(SOON)
+            self.assertIsInstance(event, skiff.Output, seen)
+            seen += event.data
+        return seen
+
+
+class CommandCases(SharedSandbox):
+    def test_streams_are_bytes_and_apart(self):
+        done = self.box.exec("cat; echo no >&2; exit 70", input=b"\xff\0in")
+        self.assertEqual(done,
+                         skiff.CommandResult(70, 0, False, False, b"\xff\0in", b"no\n", False))
+        self.assertEqual(self.output("cat; echo end"), "end\n")
+
+    def test_output_is_read_while_input_is_written_and_is_bounded(self):
+        data = os.urandom(5 << 20)
+        self.assertTrue(self.box.exec(["cat"], input=data).stdout == data)
+        self.assertEqual(self.output("echo unread", input=data), "unread\n")
+        done = self.box.exec(["cat"], input=data, max_output=10)
+        self.assertEqual((done.exit_code, done.stdout, done.truncated), (0, data[:10], True))
+
+    def test_environment_directory_user_and_long_arguments(self):
+        self.assertEqual(self.output("echo $KEPT $A $PWD", env={"A": "b=c"}), "$(HOME) b=c /work\n")
+        self.assertEqual(self.output("echo $PWD", working_dir="../tmp"), "/tmp\n")
+        self.assertEqual(self.output("id -u; id -G; echo $HOME >/dev/stdout", user="ann"),
+                         "1000\n100 7\n/ann\n")
+        self.assertEqual(self.output("id -u; id -g", user="5:extra"), "5\n7\n")
+        self.assertEqual(len(self.output(["echo", *["x" * 65535] * 16])), 1 << 20)
+
+    def test_a_command_that_cannot_start_says_why(self):
+        for error, words, command, options in (
+                (FileNotFoundError, "not found in", ["nope"], {}),
+                (PermissionError, "permission denied", ["/etc/passwd"], {}),
+                (FileNotFoundError, "/gone", ["ls"], {"working_dir": "/gone"}),
+                (skiff.InvalidError, "too long", ["echo", "x" * (1 << 20)], {}),
+                (skiff.InvalidError, "nobody", ["id"], {"user": "nobody"}),
+                (skiff.InvalidError, "A=B", ["id"], {"env": {"A=B": ""}}),
+                (skiff.InvalidError, "zero byte", ["id"], {"env": {"A": "\0"}}),
+                (skiff.InvalidError, "above 0", ["id"], {"timeout": 0})):
+            with self.subTest(words), self.assertRaisesRegex(error, words):
+                self.box.exec(command, **options)
+
+    def test_a_timeout_kills_the_whole_tree_and_keeps_the_output(self):
+        script = "(busybox setsid sh -c 'trap \"\" HUP TERM; echo up; sleep 4001' &); sleep 4002"
+        with self.box.start("sleep 4003") as bystander:
+            for seconds in (0.5, 3, 20):  # Until the machine is fast enough to print in time.
+                if (done := self.box.exec(script, timeout=seconds)).stdout:
+                    break
+            self.assertEqual((done.timed_out, done.signal, done.stdout), (True, 9, b"up\n"))
+            self.assertFalse(self.runs("4001") or self.runs("4002"))
+            self.assertIsNone(bystander.next(0))
+
+    def test_a_timeout_an_exit_code_and_a_signal_differ(self):
+        for script, code, number in (("exit 124", 124, 0), ("exit 137", 137, 0),
+                                     ("kill -TERM $$", 143, 15), ("kill -KILL $$", 137, 9)):
+            done = self.box.exec(script, timeout=SOON)
+            self.assertEqual((done.exit_code, done.signal, done.timed_out), (code, number, False))
+
+    def test_a_command_ends_although_its_child_holds_the_output(self):
+        self.assertEqual(self.output("sleep 4004 & echo left"), "left\n")
+        eventually(lambda: self.runs("sleep 4004"))
+
+    def test_closing_the_handle_kills_a_command_that_reads_no_input(self):
+        with self.box.start("sleep 4005 & sleep 4006", open_input=True) as running:
+            running.write(bytes(2 << 20))
+            with self.assertRaises(TimeoutError):
+                running.wait(0.05)
+            self.assertTrue(self.runs("4006"))
+        eventually(lambda: not self.runs("4005") and not self.runs("4006"))
+
+    def test_input_and_signals_reach_a_running_command(self):
+        script = "trap 'echo bye; exit 3' USR1; read a; echo got $a; sleep 1000 & wait"
+        with self.box.start(script, open_input=True) as running:
+            running.write("this\n")
+            self.read_until(running, b"got this\n")
+            running.close_input()
+            with self.assertRaisesRegex(skiff.ConflictError, "closed"):
+                running.write("more")
+            running.signal(signal.SIGUSR1)
+            done = running.wait(SOON)
+            self.assertEqual((done.exit_code, done.stdout), (3, b"bye\n"))
+
+    def test_a_terminal_has_a_size_and_control_characters(self):
+        script = "stty size; read a; stty size; echo $TERM >&2; exec sleep 1000"
+        with self.box.start(script, terminal=(100, 30), user="ann") as running:
+            self.read_until(running, b"30 100\r\n")
+            running.resize(50, 10)
+            running.write("\n")
+            self.read_until(running, b"10 50\r\nxterm\r\n")
+            running.write("\x03")
+            self.assertEqual(running.wait(SOON).exit_code, 128 + signal.SIGINT)
+        self.assertEqual(self.output(["cat"], terminal=True, input="a\n"), "a\r\na\r\n")
+
+    def test_a_background_command_is_listed_and_attachable(self):
+        with self.box.start("echo early; cat; exit 5", background=True, open_input=True) as first:
+            self.read_until(first, b"early\n")
+        again = self.client.find_sandbox(self.box.name)
+        self.assertIn(skiff.BackgroundCommand(first.id, ["sh", "-c", "echo early; cat; exit 5"],
+                                              None), again.commands())
+        with again.attach(first.id) as second:
+            second.write("late\n")
+            second.close_input()
+            self.assertEqual(b"".join(piece.data for piece in second), b"early\nlate\n")
+        self.assertEqual(again.commands()[-1].exit, skiff.CommandExit(5, 0, False, False))
+        self.assertEqual(again.attach(first.id).wait(SOON).stdout, b"early\nlate\n")
+        with self.assertRaises(skiff.NotFoundError):
+            again.attach(first.id + 1)
+
+    def test_a_background_command_needs_no_reader_and_keeps_its_timeout(self):
+        with self.box.start("head -c 5000000 /dev/zero; echo end", background=True) as loud:
+            pass
+        eventually(lambda: self.box.commands()[-1].exit)
+        with self.box.attach(loud.id) as late:
+            done = late.wait(SOON)
+            self.assertEqual(len(done.stdout) + late.lost_bytes, 5000004)
+            self.assertTrue(done.truncated and done.stdout.endswith(b"end\n"))
+        self.box.start(["sleep", "1000"], background=True, timeout=0.2).close()
+        self.assertTrue(eventually(lambda: self.box.commands()[-1].exit).timed_out)
+
+    def test_a_port_can_be_reached_without_a_network(self):
+        with self.assertRaises(ConnectionRefusedError):
+            self.box.connect(8000)
+        with self.box.start("busybox nc -ll -p 8000 -e /bin/cat"):
+            eventually(lambda: ":8000" in self.output("busybox netstat -ltn"))
+            with self.box.connect(8000) as connection:
+                connection.settimeout(SOON)
+                connection.sendall(b"ping")
+                connection.shutdown(socket.SHUT_WR)
+                self.assertEqual(connection.makefile("rb").read(), b"ping")
+
+
+class FileCases(SharedSandbox):
+    def local(self):
+        return temporary_directory(self.addCleanup)
+
+    def test_files_are_written_read_listed_and_removed(self):
+        data = os.urandom((3 << 20) + 1)
+        self.box.write_file("a/b/big", data, mode=0o751)
+        self.box.write_file("/work/a/b/empty", "longer")
+        self.box.write_file("/work/a/b/empty", "")
+        self.output("busybox ln -s big a/b/link")
+        self.assertTrue(self.box.read_file("a/b/link") == data)
+        self.assertEqual([(each.name, each.mode, each.size, each.uid, each.link_target)
+                          for each in self.box.list_files("a/b")],
+                         [("big", 0o100751, len(data), 0, ""), ("empty", 0o100644, 0, 0, ""),
+                          ("link", 0o120777, 3, 0, "big")])
+        self.assertEqual(self.output("stat -c %u:%g a/b/big"), "0:0\n")
+        self.assertEqual(self.box.stat("a/b/link").size, len(data))
+        self.assertIn(b"Linux", self.box.read_file("/proc/version"))
+        self.box.remove("a")
+        self.assertNotIn("a", [each.name for each in self.box.list_files()])
+
+    def test_file_errors_are_distinct_and_name_the_path(self):
+        self.box.write_file("/errors/secret", "1234", mode=0o600)
+        self.output("busybox mkfifo /errors/fifo")
+        box = self.box
+        for error, path, call in (
+                (FileNotFoundError, "/errors/none", box.read_file),
+                (FileNotFoundError, "/errors/none", box.remove),
+                (IsADirectoryError, "/errors", box.read_file),
+                (IsADirectoryError, "/errors", lambda path: box.write_file(path, "x")),
+                (NotADirectoryError, "/errors/secret", box.list_files),
+                (NotADirectoryError, "/errors/secret/x", lambda path: box.write_file(path, "x")),
+                (PermissionError, "/errors/secret", lambda path: box.read_file(path, user="ann")),
+                (PermissionError, "/errors/d", lambda path: box.make_directory(path, user="ann")),
+                (skiff.InvalidError, "/errors/fifo", box.read_file),
+                (skiff.InvalidError, "/dev/zero", box.read_file),
+                (skiff.InvalidError, "/", box.remove),
+                (skiff.ExhaustedError, "/errors/secret", lambda p: box.read_file(p, max_bytes=3)),
+                (skiff.ExhaustedError, "/proc/version", lambda p: box.read_file(p, max_bytes=3))):
+            with self.subTest(path=path, error=error), self.assertRaisesRegex(error, path):
+                call(path)
+
+    def test_links_resolve_inside_the_root(self):
+        outside = self.local()
+        (outside / "file").write_text("host")
+        self.box.write_file(outside / "file", "sandbox")
+        self.output(f"cd /tmp; busybox ln -s {outside} abs; busybox ln -s ../../..{outside} rel")
+        for directory in ("/tmp/abs", "/tmp/rel", f"/../..{outside}"):
+            self.assertEqual(self.box.read_file(f"{directory}/file"), b"sandbox")
+            self.box.write_file(f"{directory}/new", "x")
+        for magic in ("/proc/1/exe", f"/proc/1/root{outside}/file", "/proc/self/fd/0"):
+            with self.subTest(magic), self.assertRaises(OSError):
+                self.box.read_file(magic)
+        self.assertEqual(os.listdir(outside), ["file"])
+
+    def test_trees_are_copied_both_ways(self):
+        source, back = self.local(), self.local() / "back"
+        (source / "sub/empty").mkdir(parents=True)
+        (source / "sub/big").write_bytes(data := os.urandom((2 << 20) + 7))
+        (source / os.fsdecode(b"run \xff")).write_text("#!/bin/sh\necho ran")
+        (source / os.fsdecode(b"run \xff")).chmod(0o755)
+        for name, target in (("sub/in", "../sub/big"), ("abs", "/etc/passwd"), ("up", "../x"),
+                             ("self", "."), ("through", "self/..")):
+            (source / name).symlink_to(target)
+        os.mkfifo(source / "fifo")
+        self.assertEqual(self.box.copy_in(source, "/tree/in"), [str(source / "fifo")])
+        self.assertEqual(self.output("/tree/in/run*"), "ran\n")
+        self.assertEqual(self.box.copy_out("/tree/in", back),
+                         ["/tree/in/abs", "/tree/in/through", "/tree/in/up"])
+        self.assertTrue((back / "sub/in").read_bytes() == data and (back / "sub/empty").is_dir())
+        self.assertTrue(os.access(os.fsencode(back) + b"/run \xff", os.X_OK))
+
+    def test_a_copy_out_loses_nothing_and_follows_no_local_link(self):
+        local, other = self.local(), self.local()
+        self.box.write_file("/out/dir/file", "new content")
+        (local / "old").write_text("old")
+        with self.assertRaises(skiff.ExhaustedError):
+            self.box.copy_out("/out/dir/file", local / "old", max_bytes=3)
+        self.assertEqual([(each.name, each.read_text()) for each in local.iterdir()],
+                         [("old", "old")])
+        (local / "dir").symlink_to(other)
+        with self.assertRaises(NotADirectoryError):
+            self.box.copy_out("/out", local)
+        self.assertEqual(os.listdir(other), [])
+        with self.assertRaisesRegex(FileNotFoundError, "local file"):
+            self.box.copy_in(pathlib.Path(local / "none"), "/out/none")
+
+
+class LifeCases(SharedSandbox):
+    def test_an_ended_sandbox_fails_every_call_and_is_not_mistaken_for_its_successor(self):
+        first = self.sandbox(name="twice")
+        with first.start(["sleep", "1000"]) as running:
+            first.terminate()
+            with self.assertRaisesRegex(skiff.SandboxEndedError, "deleted"):
+                running.wait(SOON)
+        second = self.sandbox(name="twice")
+        with self.assertRaisesRegex(skiff.SandboxEndedError, "deleted"):
+            first.write_file("/file", "x")
+        first.terminate()
+        self.assertEqual(second.exec("ls /file").exit_code, 1)
+        with self.assertRaises(skiff.AlreadyExistsError):
+            self.client.sandbox(IMAGE, name="twice")
+
+    def test_the_lifetime_ends_it(self):
+        started = time.monotonic()
+        with self.assertRaisesRegex(skiff.SandboxEndedError, "lifetime of 1 seconds"):
+            self.sandbox(name="brief", lifetime=1).exec(["sleep", "1000"])
+        self.assertGreaterEqual(time.monotonic() - started, 1)
