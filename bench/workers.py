@@ -183,7 +183,7 @@ def main() -> None:
         try:
             figures = measure(cluster, int(count))
         finally:
-            for worker in cluster.processes[1:]:  # Together: each waits five seconds for its pod.
+            for worker in cluster.processes[1:]:  # Together: each waits two seconds for its pod.
                 worker.terminate()
     for figure, value in figures.items():
         print(figure, value)

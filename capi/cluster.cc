@@ -204,6 +204,14 @@ skiff_code skiff_cluster_close(skiff_cluster** cluster, int stop_pods, skiff_err
   return code;
 }
 
+skiff_code skiff_cluster_stop_pods(skiff_cluster* cluster, int64_t timeout_ms,
+                                   skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster)}));
+    return cluster->cluster->StopPods(skiff::capi::Limit(timeout_ms));
+  });
+}
+
 skiff_code skiff_cluster_as(skiff_cluster* cluster, const char* user, const char* groups,
                             skiff_cluster** acting, skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {

@@ -11,6 +11,7 @@ namespace skiff::capi {
 
 absl::Status OpenEventFd(UniqueFd* fd) {
   fd->Reset(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  MarkForFork(fd->get(), OnFork::kReplace);
   return fd->valid() ? absl::OkStatus() : ErrnoStatus(errno, "eventfd");
 }
 

@@ -12,6 +12,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/fork_safety.h"
 #include "base/mutex.h"
 #include "base/unique_fd.h"
 #include "capi/internal.h"
@@ -51,6 +52,10 @@ class EventQueue {
   // nothing came.
   template <typename Take>
   bool Next(absl::Duration limit, Take take, std::optional<absl::Status>* end) {
+    if (generation_ != ForkGeneration()) {
+      *end = InheritedHandleError();
+      return true;
+    }
     MutexLock lock(&mutex_);
     const auto ready = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
       return end_.has_value() || !items_.empty();
@@ -67,6 +72,7 @@ class EventQueue {
   }
 
  private:
+  const int generation_ = ForkGeneration();
   UniqueFd fd_;
   Mutex mutex_;
   CondVar changed_;

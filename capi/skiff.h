@@ -43,8 +43,9 @@
  *
  * The library never exits the process, installs no signal or exit handler, keeps no state outside
  * its handles, and writes nothing to standard streams unless skiff_options_set_verbosity asks.
- * Handles do not survive fork(2): a child may only exec or _exit(2). Close clusters before the
- * process exits: what its own threads still ask of them then has no answer.
+ * Close clusters before the process exits: what its own threads still ask of them then has no
+ * answer. A child of fork(2) has none of their descriptors. Its calls on inherited handles are
+ * CONFLICT, and closing or freeing them does not affect the parent. It may open its own clusters.
  */
 #ifndef SKIFF_H
 #define SKIFF_H
@@ -255,13 +256,19 @@ SKIFF_API skiff_code skiff_cluster_open(const skiff_options* options, skiff_clus
  * done, or be done yet by other members. None may begin once this has. Its watches and log streams
  * end with UNAVAILABLE, and are still to be freed, at any time. Then its threads are joined and its
  * descriptors closed: the process is as it was before.
- * `stop_pods` not 0: stops every pod (its grace period is honoured up to 5 seconds) and removes
+ * `stop_pods` not 0: stops every pod (this waits for all grace periods; see below) and removes
  * every namespace, link, mount and cgroup of it. 0: pods go on, and the next open of the same data
  * directory finds them; in memory, they are always stopped. NULL and *NULL are ignored, with
  * SKIFF_OK. Any failure says what could not be removed; all else has been. Blocks until all is
  * done. From a callback of the cluster it is CONFLICT, and *cluster stays as it was. */
 SKIFF_API skiff_code skiff_cluster_close(skiff_cluster** cluster, int stop_pods,
                                          skiff_error** error);
+/* The first step of closing with `stop_pods`, for a caller that bounds or interrupts the wait.
+ * Begins to stop the pods of this process, with their preStop hooks and grace periods, and waits
+ * for them. TIMEOUT names those that still run; the call may be repeated. No container starts
+ * afterwards, and skiff_cluster_close kills the remaining pods at once and removes all. */
+SKIFF_API skiff_code skiff_cluster_stop_pods(skiff_cluster* cluster, int64_t timeout_ms,
+                                             skiff_error** error);
 
 /* The objects of a cluster as a user reaches them: `*acting` is for skiff_apply, skiff_create,
  * skiff_update, skiff_update_status, skiff_get, skiff_list and skiff_delete, each as the API would
@@ -1310,6 +1317,9 @@ SKIFF_API const char* skiff_worker_node_ip(const skiff_worker* worker);
 /* Stops and frees *worker, also on failure, and sets it to NULL; NULL and *NULL are ignored. Pods
  * keep running unless `stop_pods` is not 0. Blocks. No other thread may be using the handle. */
 SKIFF_API skiff_code skiff_worker_close(skiff_worker** worker, int stop_pods, skiff_error** error);
+/* As skiff_cluster_stop_pods. */
+SKIFF_API skiff_code skiff_worker_stop_pods(skiff_worker* worker, int64_t timeout_ms,
+                                            skiff_error** error);
 
 #ifdef __cplusplus
 }

@@ -135,6 +135,13 @@ const char* skiff_worker_node_ip(const skiff_worker* worker) {
   return worker == nullptr ? "" : worker->node_ip.c_str();
 }
 
+skiff_code skiff_worker_stop_pods(skiff_worker* worker, int64_t timeout_ms, skiff_error** error) {
+  return skiff::capi::Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(skiff::capi::Check({skiff::capi::Pointer("worker", worker)}));
+    return worker->worker->StopPods(skiff::capi::Limit(timeout_ms));
+  });
+}
+
 skiff_code skiff_worker_close(skiff_worker** worker, int stop_pods, skiff_error** error) {
   return skiff::capi::Guard(error, [&]() -> absl::Status {
     if (worker == nullptr || *worker == nullptr) return absl::OkStatus();

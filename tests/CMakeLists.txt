@@ -118,6 +118,8 @@ set_property(TEST ${entries} APPEND PROPERTY ENVIRONMENT_MODIFICATION
   PYTHONPATH=path_list_prepend:${CMAKE_SOURCE_DIR}/bindings/python
   PYTHONPATH=path_list_prepend:${CMAKE_CURRENT_SOURCE_DIR}
   PATH=path_list_prepend:${CMAKE_BINARY_DIR}/tools/bin)
+# Most test pods run `sleep` as PID 1, which ignores SIGTERM for the whole grace period.
+set_property(TEST ${entries} APPEND PROPERTY ENVIRONMENT_MODIFICATION SKIFF_STOP_TIMEOUT=set:5s)
 if(SKIFF_SANITIZE STREQUAL "thread")
   set_property(TEST ${entries} APPEND PROPERTY ENVIRONMENT_MODIFICATION
     "TSAN_OPTIONS=set:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp")

@@ -12,6 +12,9 @@
 // has its answer, except where it says otherwise; none may be called from a callback of Watch or
 // Logs. Several clusters live in one process without meeting. A Cluster never exits, forks the
 // host's state, installs a signal handler or writes to standard streams.
+//
+// A forked child has none of the cluster's descriptors. Its calls on inherited objects return
+// kFailedPrecondition; closing or destroying them does nothing.
 #pragma once
 
 #include <cstdint>
@@ -311,7 +314,7 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // Stops serving, joins every thread, closes every descriptor. Calls under way on other threads
   // return kUnavailable, as every later one does; a write among them may have been done, or be done
   // yet by other members. Open watches and streams end with it. With
-  // `stop_pods`, every pod is stopped (its grace period is honoured up to 5 seconds) and every
+  // `stop_pods`, every pod is stopped (see StopPods; this waits for all grace periods) and every
   // namespace, link, mount and cgroup removed; without, pods go on and the next Open of the same
   // data directory finds them. Idempotent. kFailedPrecondition: from a callback of the cluster,
   // which stays as it was; every other failure says what could not be removed.
@@ -520,6 +523,12 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
       absl::Duration /*timeout*/ = absl::Minutes(5)) {
     return absl::UnimplementedError("this cluster has no sandboxes");
   }
+
+  // The first step of Close(true), for a caller that bounds or interrupts the wait. Begins to stop
+  // the pods of this process, with their preStop hooks and grace periods, and waits for them.
+  // kDeadlineExceeded names those that still run; the call may be repeated. No container starts
+  // afterwards, and Close, with either argument, kills the remaining pods at once and removes all.
+  virtual absl::Status StopPods(absl::Duration /*timeout*/) { return absl::OkStatus(); }
 };
 
 }  // namespace skiff

@@ -91,6 +91,9 @@ class SKIFF_EXPORT Worker {
 
   virtual std::string name() const = 0;
   virtual std::string node_ip() const = 0;
+
+  // As Cluster::StopPods. Close waits for a call on another thread to return.
+  virtual absl::Status StopPods(absl::Duration /*timeout*/) { return absl::OkStatus(); }
 };
 
 }  // namespace skiff

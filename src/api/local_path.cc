@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/containers.h"
 #include "k8s.io/api/storage/v1/generated.pb.h"
 
 namespace skiff::api {
@@ -27,6 +28,21 @@ bool IsLocalPathHandle(absl::string_view handle) {
          handle.back() != '-' && std::all_of(handle.begin(), handle.end(), [](char c) {
            return absl::ascii_isalnum(c) || c == '-';
          });
+}
+
+bool HasMountedVolume(const corev1::Pod& pod, const corev1::Volume& volume) {
+  const auto mounted = [&](const corev1::Container& container) {
+    const corev1::ContainerStatus* status = FindContainerStatus(pod, container.name());
+    return status != nullptr &&
+           (absl::StartsWith(status->container_id(), "linux://") ||
+            absl::StartsWith(status->container_id(), "process://")) &&
+           std::any_of(
+               container.volume_mounts().begin(), container.volume_mounts().end(),
+               [&](const corev1::VolumeMount& mount) { return mount.name() == volume.name(); });
+  };
+  const corev1::PodSpec& spec = pod.spec();
+  return std::any_of(spec.init_containers().begin(), spec.init_containers().end(), mounted) ||
+         std::any_of(spec.containers().begin(), spec.containers().end(), mounted);
 }
 
 std::string LocalPathRejection(const storagev1::StorageClass& storage_class,

@@ -2,7 +2,8 @@
 //
 // A local-path volume is a PersistentVolume with a `csi` source whose driver is built into the
 // kubelet. The object holds no path of the node, so a data directory can be moved. The kubelet
-// creates the directory when a pod first mounts the volume.
+// creates the directory when a pod first mounts the volume. The provisioner then sets
+// kLocalPathUsedAnnotation, after which a missing directory means that data was lost.
 //
 // A kubelet may not watch or write PersistentVolumes, so deletion goes through annotations on its
 // own Node. The control plane adds kDeleteRequestPrefix + handle, whose value is the shared
@@ -27,6 +28,8 @@ inline constexpr char kLocalPathClass[] = "local-path";
 inline constexpr char kLocalPathDriver[] = "local-path.skiff.dev";
 // Keeps a PersistentVolume until its reclaim policy has been carried out.
 inline constexpr char kLocalPathFinalizer[] = "local-path.skiff.dev/reclaim";
+// On a PersistentVolume whose directory has been created.
+inline constexpr char kLocalPathUsedAnnotation[] = "local-path.skiff.dev/used";
 // A StorageClass parameter and volume attribute: a directory that all nodes share.
 inline constexpr char kSharedDirectoryKey[] = "sharedDirectory";
 // A volume attribute: the node that holds a volume which is not shared.
@@ -47,6 +50,9 @@ std::optional<LocalPathVolume> LocalPathOf(const corev1::PersistentVolume& volum
 
 // Returns whether `handle` has the form "pvc-UID", and so names a directory of the provisioner.
 bool IsLocalPathHandle(absl::string_view handle);
+
+// Returns whether the pod's status shows that a container, not a simulated one, had the volume.
+bool HasMountedVolume(const corev1::Pod& pod, const corev1::Volume& volume);
 
 // Returns why the provisioner cannot serve this claim of this class, or "" if it can.
 std::string LocalPathRejection(const storagev1::StorageClass& storage_class,

@@ -1,19 +1,21 @@
-// Sole ownership of a file descriptor: closed when its holder goes.
+// Sole ownership of a file descriptor: closed when its holder goes, and in a forked child.
 #pragma once
 
 #include <unistd.h>
 
 #include <utility>
 
+#include "base/close_on_fork.h"
+
 namespace skiff {
 
 class UniqueFd {
  public:
   UniqueFd() = default;
-  explicit UniqueFd(int fd) : fd_(fd) {}
+  explicit UniqueFd(int fd) : fd_(fd) { MarkForFork(fd); }
   UniqueFd(UniqueFd&& other) noexcept : fd_(other.Release()) {}
   UniqueFd& operator=(UniqueFd&& other) noexcept {
-    if (this != &other) Reset(other.Release());
+    if (this != &other) Replace(other.Release());
     return *this;
   }
   ~UniqueFd() { Reset(); }
@@ -23,11 +25,16 @@ class UniqueFd {
   // Hands the descriptor to the caller.
   int Release() { return std::exchange(fd_, -1); }
   void Reset(int fd = -1) {
+    MarkForFork(fd);
+    Replace(fd);
+  }
+
+ private:
+  void Replace(int fd) {
     if (fd_ >= 0) close(fd_);
     fd_ = fd;
   }
 
- private:
   int fd_ = -1;
 };
 

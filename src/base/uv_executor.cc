@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/fork_safety.h"
 #include "base/status.h"
 #include "base/thread.h"
 
@@ -38,6 +39,7 @@ UvExecutor::UvExecutor(std::string name) : name_(std::move(name)), rng_(Rng::Fro
   SKIFF_CHECK(uv_idle_init(&loop_, &again_) == 0);
   SKIFF_CHECK(uv_timer_init(&loop_, &timer_) == 0);
   thread_ = SpawnWithoutSignals(name_, [this] { Run(); });
+  AddLoopForFork(this);
 }
 
 UvExecutor::~UvExecutor() { Stop(); }
@@ -50,6 +52,7 @@ void UvExecutor::Run() {
 void UvExecutor::Stop() {
   if (!thread_.joinable()) return;
   SKIFF_CHECK(!InLoop());
+  RemoveLoopForFork(this);
   Task close_handles = [this] {
     stopping_ = true;
     // Users close their own handles before they stop the loop; what they left is closed here so

@@ -22,6 +22,7 @@
 #include "cli/running_cluster.h"
 #include "cli/service_notifier.h"
 #include "cli/session.h"
+#include "cli/stop_pods.h"
 #include "cluster/membership/server_name.h"
 #include "skiff/cluster.h"
 
@@ -111,6 +112,9 @@ class Opening {
       why = status_;
     }
     if (cluster == nullptr) return why;
+    if (stop_pods) {
+      StopPodsUntilSignal([cluster](absl::Duration time) { return cluster->StopPods(time); });
+    }
     const absl::Status closed = cluster->Close(stop_pods);
     return why.ok() ? closed : why;
   }

@@ -10,6 +10,7 @@
 #include "cli/envtest.h"
 #include "cli/images.h"
 #include "cli/node.h"
+#include "cli/recovery.h"
 #include "cli/reference.h"
 
 namespace {
@@ -285,8 +286,13 @@ void AddSnapshots(CLI::App& app, Arguments& args) {
   AddKeyFile(restore, &args.server.cluster);
   AddMemberOptions(restore, &args.server);
   restore->add_option("file", args.file, "What `skiff snapshot save` made")->required();
-  restore->callback([&args] {
-    args.result = Report(skiff::cli::SnapshotRestore(args.file, args.data_dir, args.server));
+  restore->add_flag("--replace")
+      ->description("Replace the store of a used data directory; keep its volumes, pods and CA");
+  restore->callback([&args, restore] {
+    args.result = Report(restore->count("--replace") == 0
+                             ? skiff::cli::SnapshotRestore(args.file, args.data_dir, args.server)
+                             : skiff::cli::SnapshotReplace(args.file, args.data_dir, args.server,
+                                                           restore->count("--peer-listen") > 0));
   });
 }
 
@@ -552,6 +558,8 @@ int main(int argc, char** argv) {
   AddWorkers(app, args);
   AddMembers(app, args);
   AddSnapshots(app, args);
+  skiff::cli::AddRecoveryCommands(app,
+                                  [&args](const auto& status) { args.result = Report(status); });
   AddObjects(app, args);
   AddPods(app, args);
   skiff::cli::DefineDashboard(

@@ -18,6 +18,7 @@
 #include "base/uv_executor.h"
 #include "cli/running_cluster.h"
 #include "cli/service_notifier.h"
+#include "cli/stop_pods.h"
 #include "skiff/worker.h"
 
 namespace skiff::cli {
@@ -106,6 +107,9 @@ absl::Status RunNode(const NodeCommandOptions& options) {
   notifier.Ready("Running as node " + (*worker)->name());
   while (received == SIGUSR1) sigwait(&signals, &received);
   notifier.Stopping();
+  if (options.stop_pods) {
+    StopPodsUntilSignal([&worker](absl::Duration time) { return (*worker)->StopPods(time); });
+  }
   return (*worker)->Close(options.stop_pods);
 }
 

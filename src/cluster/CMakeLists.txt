@@ -1,4 +1,4 @@
 skiff_room(cluster
-  DIRS control_plane extensions harness membership nodes objects serving workers workloads
+  DIRS control_plane extensions harness membership nodes objects recovery serving workers workloads
   DEPS skiff_worker skiff_apiserver skiff_controllers skiff_scheduler skiff_store skiff_streaming)
 target_include_directories(skiff_cluster PUBLIC ${CMAKE_SOURCE_DIR}/include)

@@ -12,6 +12,7 @@ namespace skiff {
 namespace cluster {
 
 absl::Status LocalCluster::Close(bool stop_pods) {
+  if (inherited()) return absl::OkStatus();
   if (InCallback()) {
     return absl::FailedPreconditionError("a callback of the cluster must not close it");
   }
@@ -24,9 +25,12 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   if (images_ != nullptr) images_->Stop();
   if (collector_ != nullptr) collector_->Stop();
   if (all_nodes_ != nullptr) all_nodes_->Stop();
+  if (nodes_ != nullptr) nodes_->EndStopWait();
   gate_->AwaitEmpty();
   streams_.EndAll(closed);
   sessions_.Stop();
+  // Before the API closes, because preStop hooks and exiting programs may call it.
+  if (nodes_ != nullptr && stop_pods) nodes_->StopPodsOnce();
   admin_.reset();
   if (api_threads_ != nullptr) api_threads_->Close();
   if (member_kubelet_ != nullptr) member_kubelet_->Close();
@@ -97,6 +101,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::Watch(
 
 std::vector<HostLimitation> LocalCluster::HostLimitations() const {
   std::vector<HostLimitation> out;
+  if (inherited()) return out;
   for (const auto& [missing, request] : limitations_.List()) {
     out.push_back({missing.feature, missing.detail, missing.remedy, request});
   }
@@ -104,6 +109,7 @@ std::vector<HostLimitation> LocalCluster::HostLimitations() const {
 }
 
 absl::Time LocalCluster::Now() const {
+  if (inherited()) return SystemClock().Now();
   const Gate::Pass pass(gate_.get());
   const bool is_virtual = virtual_time_ != nullptr && pass.entered();
   return is_virtual ? virtual_time_->clock().Now() : SystemClock().Now();
@@ -123,7 +129,7 @@ bool LocalCluster::InCallback() const {
 
 // What a user reaches of it. The cluster is there while a call is inside its gate; what the call
 // needs is, though somebody frees this meanwhile.
-class LocalCluster::Acting final : public ObjectCalls<LocalCluster::Acting> {
+class LocalCluster::Acting final : public ProcessBound, public ObjectCalls<LocalCluster::Acting> {
  public:
   Acting(LocalCluster* cluster, apiserver::UserPtr user)
       : state_(std::make_shared<State>(cluster, std::move(user))) {}
@@ -145,6 +151,7 @@ class LocalCluster::Acting final : public ObjectCalls<LocalCluster::Acting> {
 
   template <typename Call>
   auto WithObjects(Call call) -> decltype(call(std::declval<Objects&>())) {
+    if (inherited()) return InheritedHandleError();
     const std::shared_ptr<State> state = state_;
     const Gate::Pass pass(state->gate.get());
     if (!pass.entered()) return Closed();

@@ -3,10 +3,12 @@
 #include "apiserver/auth/role_authorizer.h"
 #include "base/status.h"
 #include "cluster/control_plane/network_settings.h"
+#include "cluster/data_dir_mount.h"
 #include "cluster/extensions/custom_admission.h"
 #include "cluster/extensions/custom_scheduler.h"
 #include "cluster/local_cluster.h"
 #include "cluster/option_checks.h"
+#include "cluster/recovery/stopped_data_dir.h"
 #include "cluster/workers/image_fetch.h"
 #include "http/bind.h"
 
@@ -86,6 +88,7 @@ absl::Status LocalCluster::OpenFiles() {
   }
   SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
   data_dir_ = home_->given_path();
+  if (!home_->temporary()) RecordDataDirMount(home_->path(), Logger(sink_, "cluster"));
   if (options_.datastore.endpoints.empty()) {
     SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
     return absl::OkStatus();
@@ -120,6 +123,7 @@ absl::Status LocalCluster::OpenControlPlane(apiserver::AdmissionPlugins plugins)
   } else if (!options_.data_dir.empty()) {
     plane.store_dir = StoreOf(home_->path());
     SKIFF_RETURN_IF_ERROR(CheckDirectory(home_->path(), options_.member.has_value()));
+    SKIFF_RETURN_IF_ERROR(CheckStoreNotLost(home_->path(), options_.member));
   }
   plane.faults = &faults_;
   SKIFF_RETURN_IF_ERROR(Meet(&plane));

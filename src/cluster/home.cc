@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "cluster/data_dir_mount.h"
 #include "cluster/data_dir_path.h"
 #include "runtime/file_tree.h"
 
@@ -76,6 +77,7 @@ absl::StatusOr<std::unique_ptr<Home>> Home::Open(const std::string& data_dir) {
 }
 
 absl::Status Home::Make(const std::string& data_dir) {
+  SKIFF_RETURN_IF_ERROR(CheckDataDirMounted(data_dir));
   std::error_code error;
   const fs::path absolute = fs::absolute(data_dir, error);
   fs::create_directories(absolute, error);

@@ -10,6 +10,7 @@
 #include "apiserver/audit/audit_log.h"
 #include "apiserver/http/transport.h"
 #include "apiserver/metrics/collector.h"
+#include "base/fork_safety.h"
 #include "base/uv_executor.h"
 #include "cluster/control_plane/control_plane.h"
 #include "cluster/control_plane/datastore.h"
@@ -48,7 +49,7 @@ inline constexpr int kPoolThreads = 4;
 // Of virtual time, until there is a leader and nodes are ready.
 inline constexpr absl::Duration kMembersMeet = absl::Minutes(2);
 
-class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
+class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster, WorkloadCalls> {
  public:
   LocalCluster(ClusterOptions options, ApiOverrides overrides)
       : options_(WithServerDefaults(std::move(options))),
@@ -61,6 +62,9 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   absl::Status Start();
 
   absl::Status Close(bool stop_pods) override;
+  absl::Status StopPods(absl::Duration timeout) override {
+    return Inside([&] { return nodes_->StopPods(timeout); });
+  }
 
   std::string url() const override { return url_; }
 
@@ -170,6 +174,7 @@ class LocalCluster final : public ObjectCalls<LocalCluster, WorkloadCalls> {
   // and Close waits for those that came before.
   template <typename Call>
   auto Inside(Call call) -> decltype(call()) {
+    if (inherited()) return InheritedHandleError();
     const Gate::Pass pass(gate_.get());
     if (!pass.entered()) return Closed();
     if (front_->InLoop() || CallbackScope::InOne()) {  // Where it would wait for itself.

@@ -45,7 +45,9 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
   }
   if (cluster::HasStore(data_dir)) {
     return absl::FailedPreconditionError(
-        absl::StrCat(data_dir, " is not empty: restore into a new data directory"));
+        absl::StrCat(data_dir,
+                     " is not empty: restore into a new data directory, or keep this one's volumes "
+                     "and pods with `skiff snapshot restore --replace`"));
   }
   SKIFF_RETURN_IF_ERROR(cluster::CheckNotOfDatastore(data_dir));
   raft::MemberId id = 1;

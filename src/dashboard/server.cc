@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/json_value.h"
+#include "base/fork_safety.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "dashboard/api_relay.h"
@@ -24,7 +25,7 @@ std::string DescribeConnection(const client::RestConfig& config) {
   return out.ToString();
 }
 
-class DashboardServer final : public Dashboard {
+class DashboardServer final : public ProcessBound, public Dashboard {
  public:
   explicit DashboardServer(absl::Duration link_ttl) : link_ttl_(link_ttl) {}
 
@@ -46,6 +47,7 @@ class DashboardServer final : public Dashboard {
 
   // The token is in the fragment, which a browser does not send: a link preview cannot use it up.
   absl::StatusOr<std::string> NewLoginLink() override {
+    if (inherited()) return InheritedHandleError();
     SKIFF_ASSIGN_OR_RETURN(const std::string token,
                            sessions_.NewLoginToken(loop_.clock().Now() + link_ttl_));
     return absl::StrCat(url_, "/#login=", token);

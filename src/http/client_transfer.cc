@@ -11,7 +11,9 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/close_on_fork.h"
 #include "base/status.h"
+#include "http/curl_multi.h"
 
 namespace skiff::http {
 namespace {
@@ -72,7 +74,7 @@ bool PeerClosed(const absl::Status& status) {
 
 CURLM* NewMulti() {
   InitializeCurl();
-  CURLM* const multi = curl_multi_init();
+  CURLM* const multi = NewPrivateMulti();
   SKIFF_CHECK(multi != nullptr);
   curl_multi_setopt(multi, CURLMOPT_MAXCONNECTS, 32L);
   return multi;
@@ -173,6 +175,12 @@ void ClientTransfer::SetConnection(const UrlOrigin& origin) {
     AppendLine(&connect_to_, absl::StrCat("::", request_.connect_to));
     curl_easy_setopt(curl_, CURLOPT_CONNECT_TO, connect_to_);
   }
+  const curl_sockopt_callback opened = [](void*, curl_socket_t fd, curlsocktype) {
+    fcntl(fd, F_SETFD, FD_CLOEXEC);
+    MarkForFork(fd);
+    return CURL_SOCKOPT_OK;
+  };
+  curl_easy_setopt(curl_, CURLOPT_SOCKOPTFUNCTION, opened);
   if (request_.connected_fd < 0) return;
   const curl_opensocket_callback open = [](void* fd, curlsocktype, curl_sockaddr*) {
     return fcntl(*static_cast<int*>(fd), F_DUPFD_CLOEXEC, 0);

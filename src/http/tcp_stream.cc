@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/close_on_fork.h"
 #include "base/status.h"
 #include "base/thread.h"
 
@@ -140,6 +141,7 @@ class TcpLink final : public std::enable_shared_from_this<TcpLink> {
       if (result != UV_ECANCELED) static_cast<TcpLink*>(request->data)->Connected(result);
     };
     const int error = uv_tcp_connect(&connect_, &tcp_, at->ai_addr, connected);
+    MarkForFork(tcp_.io_watcher.fd);
     if (error != 0) Connected(error);
   }
 

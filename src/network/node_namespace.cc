@@ -103,6 +103,25 @@ std::vector<std::string> StateDirsOfPinnedNamespaces() {
   return out;
 }
 
+bool IsNamespaceInUse(const std::string& state_dir) {
+  const UniqueFd lock(open(OwnerPath(NamespaceName(state_dir)).c_str(), O_RDONLY | O_CLOEXEC));
+  return lock.valid() && flock(lock.get(), LOCK_EX | LOCK_NB) != 0;
+}
+
+absl::Status RemoveNamespaceOf(const std::string& state_dir) {
+  const std::string name = NamespaceName(state_dir);
+  SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace host, NetworkNamespace::Current());
+  SKIFF_ASSIGN_OR_RETURN(Rtnetlink host_routing, Rtnetlink::Open(host));
+  bool created = false;
+  if (const auto inside = NetworkNamespace::OpenPinned(PinPath(name), &created); inside.ok()) {
+    // The namespace ends some time later; the VNI and the port must be free now.
+    if (auto routing = Rtnetlink::Open(*inside); routing.ok()) {
+      routing->DeleteLink(kVxlanName).IgnoreError();
+    }
+  }
+  return RemoveByName(name, host, &host_routing);
+}
+
 NodeNamespace::NodeNamespace(NodeLayout layout, NetworkNamespace host, NetworkNamespace inside,
                              Rtnetlink host_routing, Rtnetlink inside_routing)
     : layout_(std::move(layout)),

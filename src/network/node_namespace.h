@@ -18,6 +18,10 @@ namespace skiff::network {
 
 // Returns the state directories of the nodes that have a namespace on this host.
 std::vector<std::string> StateDirsOfPinnedNamespaces();
+// Whether a process has the namespace of that node open.
+bool IsNamespaceInUse(const std::string& state_dir);
+// As NodeNamespace::Remove, for a node that no process runs.
+absl::Status RemoveNamespaceOf(const std::string& state_dir);
 
 class NodeNamespace {
  public:

@@ -491,6 +491,10 @@ void Node::Sync(const std::string& uid) {
     return pod_status_.DeleteObject(uid);
   }
   if (AwaitsRunOutputs(*pod)) return StoreRunOutputs(context_, uid);
+  if (shutdown_.Controls(*pod)) {
+    pod_status_.CancelDelay(*pod);
+    return Act(uid, shutdown_.Plan(uid, *pod));
+  }
   Judge(uid, *pod);
   probes_.Update(uid, *pod);  // First: what has not started yet holds others back.
   const absl::Time now = loop_->clock().Now();
@@ -633,7 +637,10 @@ absl::Status Node::RemoveAllPods() {
   for (const auto& [runtime, state] : all) {
     for (const auto& container : state.containers) {
       if (container.phase != runtime::ContainerPhase::kRunning) continue;
-      any = SendStopSignal(runtime, state.uid, container.name).ok() || any;
+      const absl::Status sent = shutdown_.Includes(state.uid)
+                                    ? runtime->KillContainer(state.uid, container.name)
+                                    : SendStopSignal(runtime, state.uid, container.name);
+      any = sent.ok() || any;
     }
   }
   // Those that end by themselves need not be waited for longer than they take.

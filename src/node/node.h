@@ -27,6 +27,7 @@
 #include "node/node_context.h"
 #include "node/node_status.h"
 #include "node/pod_probes.h"
+#include "node/pod_shutdown.h"
 #include "node/pod_spec.h"
 #include "node/pod_status_writer.h"
 #include "node/pod_volumes.h"
@@ -47,9 +48,10 @@ class Node final : public client::NodeApi, private PodWorkers {
 
   // Takes over the pods that the runtimes have, registers the node, begins.
   void Start();
-  // Ends; with `remove_pods`, stops and removes every pod of this machine first (SIGTERM, and after
-  // at most 5 seconds SIGKILL). Blocks.
+  // Ends; with `remove_pods`, stops and removes every pod of this machine first. The pods of
+  // shutdown() are killed; others get SIGTERM, and after at most 5 seconds SIGKILL. Blocks.
   absl::Status Stop(bool remove_pods);
+  PodShutdown& shutdown() { return shutdown_; }
   // Stop without waiting, for many nodes at once: call Halt, then wait until HasActions is false.
   // Pods stay as they are. On the loop.
   void Halt();
@@ -237,6 +239,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   PodStatusWriter pod_status_;
   NodeStatusWriter node_status_{context_, evictor_, [this] { OnHeartbeat(); }};
   LimitationReporter limitations_{context_};
+  PodShutdown shutdown_{context_};
 
   CountedPool pool_{this, /*own_threads=*/0};
   CountedPool probes_pool_{this, CountedPool::kOneEach};

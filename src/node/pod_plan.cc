@@ -80,12 +80,6 @@ std::optional<PodPlan> PlanStop(const corev1::Container& container, const Contai
   return std::nullopt;
 }
 
-int64_t GraceSeconds(const corev1::Pod& pod) {
-  return pod.metadata().has_deletion_grace_period_seconds()
-             ? pod.metadata().deletion_grace_period_seconds()
-             : pod.spec().termination_grace_period_seconds();
-}
-
 ContainerPtr Borrow(const corev1::Container& container) {
   return ContainerPtr(std::shared_ptr<void>(), &container);
 }
@@ -124,7 +118,7 @@ PodPlan PlanTermination(const corev1::Pod& pod, const std::optional<runtime::Pod
     return plan;
   }
   plan.whole_pod = true;
-  const int64_t grace = memory.eviction ? kEvictionGraceSeconds : GraceSeconds(pod);
+  const int64_t grace = memory.eviction ? kEvictionGraceSeconds : GraceSecondsOf(pod);
   const absl::Time end = memory.ending_since.value_or(now) + absl::Seconds(grace);
   const auto stop_of = [&memory](const ContainerPtr& container) {
     const auto stop = memory.stops.find(container->name());
@@ -362,6 +356,17 @@ bool IsFinished(const corev1::Pod& pod, const std::optional<runtime::PodState>& 
     *failed = *failed || end->exit_code != 0;
   }
   return true;
+}
+
+int64_t GraceSecondsOf(const corev1::Pod& pod) {
+  return pod.metadata().has_deletion_grace_period_seconds()
+             ? pod.metadata().deletion_grace_period_seconds()
+             : pod.spec().termination_grace_period_seconds();
+}
+
+PodPlan PlanShutdown(const corev1::Pod& pod, const std::optional<runtime::PodState>& state,
+                     const PodMemory& memory, absl::Time now) {
+  return PlanTermination(pod, state, memory, now, Action::kNone);
 }
 
 PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& state,

@@ -114,6 +114,13 @@ struct PodPlan {
 PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& state,
                 const PodMemory& memory, absl::Time now);
 
+// As PlanPod, for a node that stops with its pods: only stops the containers that run.
+PodPlan PlanShutdown(const corev1::Pod& pod, const std::optional<runtime::PodState>& state,
+                     const PodMemory& memory, absl::Time now);
+
+// The grace period of the pod's deletion, or else that of its spec.
+int64_t GraceSecondsOf(const corev1::Pod& pod);
+
 // The pause before the next start of a container that has ended `crashes` times: 10 s, doubling, at
 // most 5 minutes; none before the first restart.
 absl::Duration CrashBackoff(int crashes);

@@ -38,7 +38,8 @@ absl::Status MakeDurableDir(const std::string& parent, const std::string& name, 
   return SyncDirectory(parent);
 }
 
-absl::StatusOr<std::string> SetUpLocalPath(const api::LocalPathVolume& local,
+// The directory of a volume that has been `used` is never created again.
+absl::StatusOr<std::string> SetUpLocalPath(const api::LocalPathVolume& local, bool used,
                                            const PodPlaces& places) {
   if (!api::IsLocalPathHandle(local.handle)) {
     return absl::InvalidArgumentError(
@@ -59,8 +60,16 @@ absl::StatusOr<std::string> SetUpLocalPath(const api::LocalPathVolume& local,
     const size_t slash = root.rfind('/');
     SKIFF_RETURN_IF_ERROR(MakeDurableDir(root.substr(0, slash), root.substr(slash + 1), 0700));
   }
+  const std::string dir = absl::StrCat(root, "/", local.handle);
+  if (used && access(dir.c_str(), F_OK) != 0 && errno == ENOENT) {
+    return absl::DataLossError(absl::StrCat(
+        "the volume has been used, but its directory ", dir, " on node ", places.node_name,
+        " is missing: mount its disk, or move the directory back from a backup or the old data "
+        "directory; to start with an empty volume, run: mkdir -m 777 ",
+        dir));
+  }
   SKIFF_RETURN_IF_ERROR(MakeDurableDir(root, local.handle, 0777));
-  return absl::StrCat(root, "/", local.handle);
+  return dir;
 }
 
 absl::StatusOr<std::string> NfsServerOf(const corev1::NFSVolumeSource& source,
@@ -168,7 +177,10 @@ absl::StatusOr<std::string> SetUpStorageVolume(const corev1::Pod& pod, const cor
     dir = source.local().path();
     SKIFF_RETURN_IF_ERROR(Annotate(CheckDirectoryResponds(dir), "local volume"));
   } else if (const auto local = api::LocalPathOf(bound)) {
-    SKIFF_ASSIGN_OR_RETURN(dir, SetUpLocalPath(*local, places));
+    // A volume that an older release provisioned gets its annotation only after the upgrade.
+    const bool used = bound.metadata().annotations().contains(api::kLocalPathUsedAnnotation) ||
+                      api::HasMountedVolume(pod, volume);
+    SKIFF_ASSIGN_OR_RETURN(dir, SetUpLocalPath(*local, used, places));
   } else {
     return absl::InvalidArgumentError(absl::StrCat(
         "this node does not support the source of persistentvolume \"", bound.metadata().name(),

@@ -33,7 +33,7 @@ absl::StatusOr<int> RunInHelperProcess(absl::FunctionRef<int()> call, absl::Dura
   if (pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "create a pipe for a helper process");
   const UniqueFd reader(ends[0]);
   UniqueFd writer(ends[1]);
-  const pid_t pid = fork();
+  const pid_t pid = _Fork();  // The fork handlers would close the pipe.
   if (pid < 0) return ErrnoStatus(errno, "start a helper process");
   if (pid == 0) {
     // A helper that hangs must not keep the data directory locked or a port open.

@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/close_on_fork.h"
 #include "base/status.h"
 
 namespace skiff::raft {
@@ -104,6 +105,7 @@ std::shared_ptr<PeerConnection> PeerConnection::Dial(const std::shared_ptr<PeerS
                        if (status != UV_ECANCELED)
                          static_cast<PeerConnection*>(request->data)->OnConnect(status);
                      });
+  MarkForFork(self->tcp_.io_watcher.fd);
   if (error != 0) self->EndLater(ErrnoStatus(-error, "connecting"));
   return self;
 }
@@ -119,6 +121,7 @@ std::shared_ptr<PeerConnection> PeerConnection::Accept(const std::shared_ptr<Pee
     self->Close();
     return nullptr;
   }
+  MarkForFork(self->tcp_.io_watcher.fd);
   self->peer_ip_ = IpOf(address);
   self->LimitTime(shared->options.handshake_time, "no greeting");
   self->Begin();

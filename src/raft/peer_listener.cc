@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/close_on_fork.h"
 #include "base/status.h"
 
 namespace skiff::raft {
@@ -207,6 +208,7 @@ absl::StatusOr<std::string> PeerListener::Listen(const std::string& address) {
   SKIFF_CHECK(uv_tcp_init(shared_->executor->uv_loop(), listener_) == 0);
   listener_->data = this;
   int error = uv_tcp_bind(listener_, reinterpret_cast<const sockaddr*>(&numeric.front()), 0);
+  MarkForFork(listener_->io_watcher.fd);
   if (error == 0) {
     error = uv_listen(reinterpret_cast<uv_stream_t*>(listener_), 128,
                       [](uv_stream_t* stream, int status) {

@@ -148,8 +148,8 @@ absl::Status Erase(const std::string& path, uint64_t from, uint64_t to) {
 }  // namespace
 
 const char kRemedy[] =
-    "restore a snapshot into a new data directory, or, if a majority of the other members is well, "
-    "remove this member and let it join anew with an empty one";
+    "restore a snapshot (`skiff snapshot restore --replace`), or, if a majority of the other "
+    "members is well, remove this member, run `skiff member clear` and add it again";
 
 absl::Status DamagedFile(absl::string_view file, uint64_t offset, absl::string_view why) {
   return absl::DataLossError(

@@ -10,7 +10,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/match.h"
+#include "base/fork_safety.h"
 #include "base/mutex.h"
+#include "base/unique_fd.h"
 #include "base/uv_executor.h"
 #include "raft/chunked_file.h"
 #include "raft/wal_list.h"
@@ -115,7 +117,11 @@ class ThreadedEnv final : public OwnedEnv {
   rocksdb::Status LockAhead(const std::string& dir) override {
     lock_path_ = dir + "/LOCK";
     spare_path_ = dir + "/next.log.new";
-    return target()->LockFile(lock_path_, &lock_);
+    directory_.Reset(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    MarkForFork(directory_.get(), OnFork::kCloseTree);
+    // RocksDB remembers the paths that this process has locked. A forked child inherits that list
+    // without the locks, so it spells the path differently.
+    return target()->LockFile(dir + std::string(ForkGeneration(), '/') + "/LOCK", &lock_);
   }
   rocksdb::Status PrepareLog() override {
     MutexLock lock(&logs_mutex_);
@@ -182,6 +188,7 @@ class ThreadedEnv final : public OwnedEnv {
     job.function(job.argument);
   }
 
+  UniqueFd directory_;  // Makes a forked child close the files that RocksDB has opened.
   std::string lock_path_;
   rocksdb::FileLock* lock_ = nullptr;
   std::string spare_path_;

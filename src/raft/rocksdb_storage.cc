@@ -17,6 +17,7 @@
 #include "raft/log_floor.h"
 #include "raft/record_check.h"
 #include "raft/rocksdb_env.h"
+#include "raft/rocksdb_timer.h"
 #include "raft/rows_file.h"
 #include "rocksdb/options.h"
 #include "rocksdb/slice_transform.h"
@@ -276,6 +277,7 @@ absl::Status RocksdbStorage::OpenDatabase(bool read_only) {
   CloseDatabase();
   read_only_ = read_only;
   db_.reset(db);
+  StopPeriodicTasks(db);
   for (size_t i = 0; i < names.size(); ++i) families_.push_back({names[i], handles[i]});
   log_ = family("log");
   rows_family_ = family(rows_);

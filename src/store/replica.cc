@@ -78,7 +78,7 @@ absl::Status CheckOwner(const raft::Persistent& persistent, const Membership& me
       "store ", dir, " is of a cluster whose members are ", Owners(*latest),
       ", but this is member ", membership.id,
       ": put back the file member/member.json that belongs to it, or, if this member "
-      "was removed or is to be another's, empty the data directory and start it with a new token"));
+      "was removed or is to be another's, run `skiff member clear` and start it with a new token"));
 }
 
 // So many are applied and answered in one turn of the loop: what their answers lead to is on its

@@ -81,7 +81,7 @@ absl::Status Replica::NoAnswer() const {
   std::string why = "the leading member does not answer";
   if (no_member_ && core_->leader() == 0) {
     why = absl::StrCat("the leader says that there is no member \"", OwnName(),
-                       "\": if it was removed, stop it, empty its data directory and add it again, "
+                       "\": if it was removed, stop it, run `skiff member clear` and add it again, "
                        "with a new token");
   } else if (core_->leader() == 0) {
     why = "no majority of the members can be reached";
@@ -369,8 +369,8 @@ void Replica::ExpelRemoved() {
   if (!expelled_.ok()) return;
   Expel(absl::StrCat(
       "member \"", OwnName(),
-      "\" was removed from the cluster: stop it and empty its data directory; to have it "
-      "back, add it again, with a new token"));
+      "\" was removed from the cluster: stop it; to have it back, run `skiff member clear` "
+      "and add it again, with a new token"));
 }
 
 void Replica::Forward(const std::vector<Proposal*>& proposals) {

@@ -16,6 +16,7 @@
 #include "network/kernel/socket_mark.h"
 #include "network/vxlan/direct_routes.h"
 #include "runtime/linux/cgroup.h"
+#include "worker/leftovers.h"
 #include "worker/pod_subnet.h"
 
 namespace skiff::worker {
@@ -147,7 +148,7 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
 
 absl::Status Machine::OpenRuntimes(int index, const node::NodeOptions& kubelet, NodeParts* parts) {
   runtime::SandboxOptions sandbox;
-  sandbox.instance = absl::StrFormat("%08x-%d", Fnv1a(options_.data_dir) & 0xffffffff, index);
+  sandbox.instance = absl::StrCat(CgroupPrefixOf(options_.data_dir), index);
   sandbox.loop = options_.kubelet_loop;
   sandbox.pool = &deleters_;
   sandbox.logger = Logger(options_.sink, kubelet.name);

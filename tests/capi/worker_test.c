@@ -51,6 +51,7 @@ TEST(a_worker_joins_by_token) {
   CHECK(tokens != NULL && strstr(tokens, "\"revoked\":true") != NULL);
   skiff_string_free(tokens);
 
+  OK(skiff_worker_stop_pods(worker, SOON_MS, &error));
   OK(skiff_worker_close(&worker, 1, &error));
   CHECK(worker == NULL);
   OK(skiff_cluster_close(&cluster, 1, &error));
@@ -68,5 +69,6 @@ TEST(null_arguments_are_invalid) {
   FAILS(SKIFF_INVALID, "`options`", skiff_worker_open(NULL, &worker, &error));
   FAILS(SKIFF_INVALID, "`token`", skiff_token_create("x", 1, NULL, &error));
   CHECK(strcmp(skiff_worker_name(NULL), "") == 0);
+  FAILS(SKIFF_INVALID, "`worker`", skiff_worker_stop_pods(NULL, 0, &error));
   OK(skiff_worker_close(NULL, 0, &error));
 }

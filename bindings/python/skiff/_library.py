@@ -77,6 +77,7 @@ _FUNCTIONS = {
     "skiff_options_free": (None, _PV),
     "skiff_cluster_open": (_I, _V, _PV, _PV),
     "skiff_cluster_close": (_I, _PV, _I, _PV),
+    "skiff_cluster_stop_pods": (_I, _V, _L, _PV),
     "skiff_cluster_url": (_S, _V),
     "skiff_cluster_kubeconfig": (_S, _V),
     "skiff_host_limitations": (_I, _V, _PV, _PV),
@@ -155,6 +156,7 @@ _FUNCTIONS = {
     "skiff_worker_name": (_S, _V),
     "skiff_worker_node_ip": (_S, _V),
     "skiff_worker_close": (_I, _PV, _I, _PV),
+    "skiff_worker_stop_pods": (_I, _V, _L, _PV),
     "skiff_error_new": (_V, _I, _S),
     "skiff_controller_get": (_I, _V, _S, _S, _S, _PV, _PV),
     "skiff_controller_list": (_I, _V, _S, _S, _S, _S, _PV, _PV),
@@ -238,7 +240,8 @@ class Handle:
 
     def __enter__(self) -> ctypes.c_void_p:
         if os.getpid() != self._process:
-            raise RuntimeError("a skiff.Cluster cannot be used in a forked child")
+            raise RuntimeError("a skiff.Cluster cannot be used in a forked child: use "
+                               "skiff.connect with its kubeconfig, or open another cluster")
         with self._changed:
             if not self._open:
                 raise self._closed()
@@ -249,6 +252,10 @@ class Handle:
         with self._changed:
             self._users -= 1
             self._changed.notify_all()
+
+    @property
+    def inherited(self) -> bool:
+        return os.getpid() != self._process
 
     @property
     def is_open(self) -> bool:
@@ -315,12 +322,11 @@ class Signal:
                 self._close_if_last()
 
     def close(self) -> None:
+        if self._pid != os.getpid():  # Forked: a thread of the parent may have held the lock.
+            self._lock, self._waiters = threading.Lock(), 0
         with self._lock:
             if self._open:
                 self._open = False
-                if self._pid != os.getpid():  # Forked: the others wait on the same.
-                    os.close(self._fd)
-                    return
                 if self._waiters:
                     os.write(self._fd, (1).to_bytes(8, sys.byteorder))
                 self._close_if_last()

@@ -302,9 +302,16 @@ class Cluster(Client):
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(functools.partial(cluster.Cluster, *arguments, **options))
 
-    async def close(self, stop_pods: bool = True) -> None:
-        await self._close(None if self._sync is None
-                          else functools.partial(self.sync.close, stop_pods))
+    async def close(self, stop_pods: bool = True, timeout: float | None = None) -> None:
+        """As skiff.Cluster.close. Cancelling the call, as Ctrl-C does, kills the pods."""
+        if self._sync is None:
+            return await self._close(None)
+        opened = self.sync
+        try:
+            await self._close(functools.partial(opened.close, stop_pods, timeout))
+        except asyncio.CancelledError:
+            asyncio.get_running_loop().run_in_executor(None, opened.close, stop_pods, 0)
+            raise
 
     @property
     def sync(self) -> cluster.Cluster:

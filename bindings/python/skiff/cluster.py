@@ -10,11 +10,11 @@ import warnings
 import weakref
 from typing import Any, Iterable, List, Mapping
 
-from . import errors, extend, scheduling
+from . import _shutdown, errors, extend, scheduling
 from ._arguments import number as _number
 from ._arguments import text as _text
 from ._embedded import Embedded
-from ._library import Handle, lib, run_apart, take
+from ._library import Deadline, Handle, lib, run_apart, take
 from .harness import set_options
 from .limitations import HostLimitation, Limitations
 from .members import Member, Members, set_member
@@ -42,14 +42,20 @@ def _virtual_environment() -> dict[str, str]:
     return {"VIRTUAL_ENV": sys.prefix, "PATH": path}
 
 
-def _abandon(handle: Handle, callbacks: List[Any]) -> None:
+def _abandon(handle: Handle, callbacks: List[Any], in_memory: bool) -> None:
     """A cluster was collected, or the interpreter ends, and nobody has closed it. Until that is
     done, C may call the callbacks."""
+    if handle.inherited:
+        return
     warnings.warn("a skiff.Cluster was never closed: use it in a with statement", ResourceWarning)
 
     def close() -> None:
-        handle.close(lambda pointer: lib.skiff_cluster_close(ctypes.byref(pointer), 0, None))
-        callbacks.clear()
+        try:
+            if in_memory:
+                _shutdown.stop_pods(handle, lib.skiff_cluster_stop_pods, Deadline(None))
+        finally:
+            handle.close(lambda pointer: lib.skiff_cluster_close(ctypes.byref(pointer), 0, None))
+            callbacks.clear()
 
     if extend.calling(callbacks):
         run_apart(close)
@@ -166,7 +172,8 @@ class Cluster(Members, Embedded):
         self._url = lib.skiff_cluster_url(pointer).decode()
         self._kubeconfig = lib.skiff_cluster_kubeconfig(pointer).decode()
         self._handle = Handle(pointer, lambda: errors.UnavailableError("the cluster is closed"))
-        self._abandoned = weakref.finalize(self, _abandon, self._handle, callbacks)
+        self._in_memory = not data_dir
+        self._abandoned = weakref.finalize(self, _abandon, self._handle, callbacks, self._in_memory)
         self._limitations = Limitations(self._handle)
         self._callbacks = callbacks
         self._clock = clock
@@ -178,18 +185,26 @@ class Cluster(Members, Embedded):
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def close(self, stop_pods: bool = True) -> None:
+    def close(self, stop_pods: bool = True, timeout: float | None = None) -> None:
         """Stops everything; with stop_pods=False and a data_dir, pods go on and the next cluster
         opened there finds them. Its watches end with UnavailableError, and so do calls under way on
         other threads, though a write among them may have been done, or be done yet by other
-        members. May be repeated; not from a callback of the cluster: ConflictError."""
+        members. May be repeated; not from a callback of the cluster: ConflictError.
+
+        Pods get their preStop hooks and grace periods. After `timeout` seconds, or on Ctrl-C, those
+        that still run are killed."""
+        deadline = Deadline(timeout)
         if extend.calling(self._callbacks):
             raise errors.ConflictError("a callback of the cluster must not close it")
         try:
             with contextlib.suppress(errors.UnavailableError, RuntimeError):  # Closed, or forked.
                 self._limitations.warn()
         finally:
-            self._shut_down(stop_pods)
+            try:
+                if stop_pods or self._in_memory:
+                    _shutdown.stop_pods(self._handle, lib.skiff_cluster_stop_pods, deadline)
+            finally:
+                self._shut_down(stop_pods)
 
     def _shut_down(self, stop_pods: bool) -> None:
         self._abandoned.detach()

@@ -8,9 +8,9 @@ import weakref
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from . import errors
+from . import _shutdown, errors
 from ._arguments import number, text
-from ._library import Handle, lib, take
+from ._library import Deadline, Handle, lib, take
 
 
 def create_join_token(data_dir: str | os.PathLike[str], ttl: float = 24 * 3600) -> str:
@@ -101,9 +101,15 @@ class Worker:
         self._handle = Handle(pointer, lambda: errors.UnavailableError("the worker is closed"))
         weakref.finalize(self, _close, self._handle, False)
 
-    def close(self, stop_pods: bool = False) -> None:
-        """Stops the worker. Its pods keep running unless `stop_pods` is set. Idempotent."""
-        _close(self._handle, stop_pods)
+    def close(self, stop_pods: bool = False, timeout: float | None = None) -> None:
+        """Stops the worker. Its pods keep running unless `stop_pods` is set; `timeout` then limits
+        their grace periods, as in Cluster.close. Idempotent."""
+        deadline = Deadline(timeout)
+        try:
+            if stop_pods:
+                _shutdown.stop_pods(self._handle, lib.skiff_worker_stop_pods, deadline)
+        finally:
+            _close(self._handle, stop_pods)
 
     def __enter__(self) -> Worker:  # noqa: PYI034 (typing.Self needs Python 3.11)
         return self

@@ -39,7 +39,7 @@ absl::StatusOr<api::ClusterNetwork> LoadNetwork(const std::string& home) {
   if (network.ok() && !text->empty()) return network;
   return absl::DataLossError(
       absl::StrCat(path, " is damaged: ", network.ok() ? "it is empty" : network.status().message(),
-                   "; put back a copy, or restore a snapshot into a new data directory"));
+                   "; put back a copy, or restore a snapshot with --replace"));
 }
 
 // Returns the settings of the cluster that a new member joins, or nothing if it starts a cluster.

@@ -1,15 +1,17 @@
 #include "cluster/extensions/custom_runtime.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
-
-#include <fstream>
+#include <unistd.h>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "api/json_value.h"
+#include "base/fork_safety.h"
 #include "base/status.h"
+#include "base/unique_fd.h"
 #include "cluster/extensions/callback.h"
 
 namespace skiff::cluster {
@@ -105,27 +107,27 @@ class HostedRuntime::Log {
 
   void Reopen() {
     MutexLock lock(&mutex_);
-    file_.close();
-    file_.open(path_, std::ios::app);
+    file_.Reset(open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));
   }
 
   void Write(absl::string_view data, absl::Time now) {
     MutexLock lock(&mutex_);
     const std::string stamp = absl::FormatTime("%Y-%m-%d%ET%H:%M:%E9SZ", now, absl::UTCTimeZone());
+    std::string lines;
     while (!data.empty()) {
       const size_t end = data.find('\n');
       const bool whole = end != absl::string_view::npos;
-      file_ << stamp << " stdout " << (whole ? 'F' : 'P') << ' ' << std::string(data.substr(0, end))
-            << '\n';
+      absl::StrAppend(&lines, stamp, " stdout ", whole ? "F " : "P ", data.substr(0, end), "\n");
       data.remove_prefix(whole ? end + 1 : data.size());
     }
-    file_.flush();
+    // A full disk loses the lines, as it does for other runtimes.
+    [[maybe_unused]] const ssize_t written = write(file_.get(), lines.data(), lines.size());
   }
 
  private:
   const std::string path_;
   Mutex mutex_;
-  std::ofstream file_ ABSL_GUARDED_BY(mutex_);
+  UniqueFd file_ ABSL_GUARDED_BY(mutex_);
 };
 
 class HostedRuntime::Run final : public ContainerRun {
@@ -139,6 +141,7 @@ class HostedRuntime::Run final : public ContainerRun {
         log_(std::move(log)) {}
 
   void Running() override {
+    if (generation_ != ForkGeneration()) return;
     Report(shared_, pod_uid_, container_, attempt_, [](ContainerState* state, absl::Time now) {
       state->phase = ContainerPhase::kRunning;
       state->started_at = now;
@@ -146,11 +149,13 @@ class HostedRuntime::Run final : public ContainerRun {
   }
 
   void Exited(int exit_code, const std::string& message) override {
+    if (generation_ != ForkGeneration()) return;
     Report(shared_, pod_uid_, container_, attempt_,
            [&](ContainerState* state, absl::Time now) { End(state, now, exit_code, message); });
   }
 
   void WriteLog(const std::string& data) override {
+    if (generation_ != ForkGeneration()) return;
     absl::Time now;
     {
       MutexLock lock(&shared_->mutex);
@@ -173,6 +178,7 @@ class HostedRuntime::Run final : public ContainerRun {
   const std::string container_;
   const int attempt_;
   const std::shared_ptr<Log> log_;
+  const int generation_ = ForkGeneration();  // The reports of a forked child are ignored.
 };
 
 // Nothing if the container has ended, or another start has taken its place.

@@ -196,7 +196,7 @@ absl::StatusOr<MemberIdentity> LoadIdentity(const std::string& dir) {
   if (member.ok()) return member;
   return absl::DataLossError(absl::StrCat(
       path, " is damaged: ", member.status().message(),
-      "; put back a copy of it, or remove the member and join again with an empty directory"));
+      "; put back a copy of it, or remove the member, run `skiff member clear` and add it again"));
 }
 
 absl::Status SaveIdentity(const MemberIdentity& member, const std::string& dir) {

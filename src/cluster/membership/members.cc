@@ -59,7 +59,7 @@ absl::StatusOr<raft::MemberId> NamelessMember(const std::string& dir) {
   return absl::FailedPreconditionError(absl::StrCat(
       IdentityFile(dir), " is missing, but ", StoreOf(dir), " is that of a member of ",
       absl::StrJoin(names, ", "),
-      ": put the file back; or remove the member, empty the data directory and add it again"));
+      ": put the file back; or remove the member, run `skiff member clear` and add it again"));
 }
 
 absl::StatusOr<MemberIdentity> MakeIdentity(const MemberOptions& options, const std::string& dir,
@@ -70,8 +70,8 @@ absl::StatusOr<MemberIdentity> MakeIdentity(const MemberOptions& options, const 
     if (id != 0 && !options.token.empty()) {
       return absl::FailedPreconditionError(
           absl::StrCat("data directory ", dir,
-                       " holds a cluster of its own: to join another, start "
-                       "with an empty one"));
+                       " holds a cluster of its own: to join another, run "
+                       "`skiff member clear` first"));
     }
   }
   Rng rng = Rng::FromSystem();
@@ -102,7 +102,7 @@ void WarnOfIgnored(const MemberOptions& options, const MemberIdentity& known,
     if (!token.ok() || token->id != known.id || token->cluster_id != known.cluster_id) {
       logger.Warning(
           "the join token is ignored: the data directory is that of member \"%s\" of a cluster "
-          "already; to join with the token, start with an empty one",
+          "already; to join with the token, run `skiff member clear` first",
           known.name);
     }
   }
@@ -143,8 +143,8 @@ absl::StatusOr<MemberIdentity> IdentifyMember(const MemberOptions& options, cons
         StoreOf(dir), " is gone, but ", IdentityFile(dir), " says that member \"", known->name,
         "\" had one: is a disk not mounted? If it is lost, remove the member (skiff member remove ",
         known->name,
-        ", by another), empty the data directory and add it again; alone, restore a "
-        "snapshot into a new data directory"));
+        ", by another), run `skiff member clear` and add it again; alone, run "
+        "`skiff snapshot restore --replace`"));
   }
   if (address != known->address && IsAlone(*known, dir)) {
     known->address = address;

@@ -13,6 +13,7 @@
 #include "cluster/nodes/images.h"
 #include "cluster/nodes/inherited_pod_cidr.h"
 #include "cluster/nodes/pod_network.h"
+#include "worker/leftovers.h"
 #include "worker/machine.h"
 
 namespace skiff::cluster {
@@ -83,6 +84,7 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
     return absl::InvalidArgumentError(
         "option devices: this process runs no node that could offer them; give it one (--nodes 1)");
   }
+  SKIFF_RETURN_IF_ERROR(out->stop_wait_.ReadLimit());
   SKIFF_ASSIGN_OR_RETURN(out->devices_, node::ReadDevicesFile(out->options_.devices_file));
   SKIFF_ASSIGN_OR_RETURN(out->eviction_thresholds_,
                          node::ParseEvictionThresholds(out->options_.eviction_hard));
@@ -164,6 +166,7 @@ absl::Status LocalNodes::Add(int index) {
 }
 
 absl::Status LocalNodes::OpenMachine() {
+  worker::RemoveAbandonedNodes(Logger(sink_, "node"));
   worker::MachineOptions machine;
   machine.data_dir = options_.home;
   machine.network = options_.network;
@@ -227,8 +230,35 @@ void LocalNodes::HaltAll() {
   }
 }
 
+absl::Status LocalNodes::StopPods(absl::Duration timeout) {
+  return stop_wait_.Wait(timeout, [this] {
+    std::vector<node::StoppingPod> pending;
+    if (loop_->uv() == nullptr || options_.lightweight) return pending;
+    RunOnLoop(loop_.get(), [&] {
+      for (One& one : nodes_) {
+        if (one.node == nullptr) continue;
+        one.node->shutdown().Begin();
+        for (node::StoppingPod& pod : one.node->shutdown().Pending()) {
+          pending.push_back(std::move(pod));
+        }
+      }
+    });
+    return pending;
+  });
+}
+
+void LocalNodes::StopPodsOnce() {
+  if (stop_wait_.begun()) return;
+  for (absl::Status status = StopPods(absl::Seconds(2)); absl::IsDeadlineExceeded(status);
+       status = StopPods(absl::Seconds(10))) {
+    Logger(sink_, "node").Warning("%s", status.message());
+  }
+}
+
 absl::Status LocalNodes::Stop(bool remove_pods) {
   if (std::exchange(stopped_, true)) return absl::OkStatus();
+  // Otherwise the next start would take the exits that StopPods has caused for results.
+  remove_pods = remove_pods || stop_wait_.begun();
   address_watch_.reset();
   absl::Status result;
   // In virtual time nothing would come to an end; simulated pods go with their runtime.

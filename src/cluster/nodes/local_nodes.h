@@ -18,6 +18,7 @@
 #include "cluster/extensions/custom_runtime.h"
 #include "cluster/harness/gated_client.h"
 #include "cluster/loops.h"
+#include "cluster/nodes/stop_wait.h"
 #include "network/simulated_network.h"
 #include "node/node.h"
 #include "runtime/fake/fake_runtime.h"
@@ -74,8 +75,16 @@ class LocalNodes final : public client::NodeDirectory {
                                                            Metrics* metrics);
   ~LocalNodes() override;
 
-  // Ends the agents; with `remove_pods`, removes everything they made in the kernel. Blocks.
-  // Idempotent.
+  // As Cluster::StopPods.
+  absl::Status StopPods(absl::Duration timeout);
+  // Waits for the pods' grace periods, unless StopPods has been called.
+  void StopPodsOnce();
+  // Ends the calls of StopPods that other threads are in.
+  void EndStopWait() {
+    if (stop_wait_.begun()) stop_wait_.Cancel();
+  }
+  // Ends the agents; with `remove_pods` or after StopPods, removes everything they made in the
+  // kernel. Blocks. Idempotent.
   absl::Status Stop(bool remove_pods);
 
   client::NodeApi* Find(absl::string_view node_name) override;
@@ -176,6 +185,7 @@ class LocalNodes final : public client::NodeDirectory {
   std::unique_ptr<worker::Machine> machine_;              // Null: the pods are simulated.
   node::NodeOptions worker_options_;                      // On a worker: those of its node agent.
   std::unique_ptr<network::AddressWatch> address_watch_;  // On a server that has an address.
+  StopWait stop_wait_;
   bool stopped_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include <atomic>
 
+#include "base/fork_safety.h"
 #include "base/status.h"
 
 namespace skiff::cluster {
@@ -35,7 +36,7 @@ class OpenStreams::Stream {
   std::unique_ptr<Subscription> subscription_ ABSL_GUARDED_BY(mutex_);
 };
 
-class OpenStreams::Handle final : public Subscription {
+class OpenStreams::Handle final : public ProcessBound, public Subscription {
  public:
   explicit Handle(std::shared_ptr<Stream> stream) : stream_(std::move(stream)) {}
   ~Handle() override { stream_->Stop(nullptr); }

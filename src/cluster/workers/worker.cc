@@ -8,10 +8,12 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "api/cluster_network.h"
+#include "base/fork_safety.h"
 #include "base/ipv4.h"
 #include "base/public_key.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
+#include "cluster/data_dir_mount.h"
 #include "cluster/log_sink.h"
 #include "cluster/nodes/local_nodes.h"
 #include "cluster/workers/address_follower.h"
@@ -89,7 +91,7 @@ absl::StatusOr<WorkerIdentity> PlanIdentity(const WorkerOptions& options,
   return out;
 }
 
-class JoinedWorker final : public Worker {
+class JoinedWorker final : public ProcessBound, public Worker {
  public:
   explicit JoinedWorker(WorkerOptions options)
       : options_(std::move(options)), sink_(SinkFor(options_.verbosity)) {}
@@ -102,13 +104,16 @@ class JoinedWorker final : public Worker {
     absl::Status status = Connect();
     if (status.ok()) status = StartNode();
     if (!status.ok() && !directory_->identity() && !may_have_node_) directory_->RemoveCreated();
+    if (status.ok()) RecordDataDirMount(directory_->data_dir(), Logger(sink_, "worker"));
     return status;
   }
 
   absl::Status Close(bool stop_pods) override {
+    if (inherited()) return absl::OkStatus();
     MutexLock lock(&mutex_);
     absl::Status result;
     if (follower_ != nullptr) follower_->Stop();
+    if (nodes_ != nullptr && stop_pods) nodes_->StopPodsOnce();
     if (link_ != nullptr) link_->Close();
     if (nodes_ != nullptr) result = nodes_->Stop(stop_pods);
     if (link_ != nullptr) link_->Stop();
@@ -119,8 +124,18 @@ class JoinedWorker final : public Worker {
     return result;
   }
 
+  absl::Status StopPods(absl::Duration timeout) override {
+    if (inherited()) return InheritedHandleError();
+    MutexLock lock(&mutex_);
+    if (nodes_ == nullptr) return absl::UnavailableError("the worker is closed");
+    follower_->Stop();  // A new address would replace the node agent.
+    return nodes_->StopPods(timeout);
+  }
+
   std::string name() const override { return identity_.name; }
-  std::string node_ip() const override { return follower_->address(); }
+  std::string node_ip() const override {
+    return inherited() ? identity_.node_ip : follower_->address();
+  }
 
  private:
   absl::Status Connect() {

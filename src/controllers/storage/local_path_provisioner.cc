@@ -1,5 +1,7 @@
-// Provisions and expands local-path volumes (api/local_path.h). Keys are claims. Like an external
-// provisioner, it creates a volume that is reserved for the claim and leaves binding to the binder.
+// Provisions and expands local-path volumes (api/local_path.h), and records their first use. Keys
+// are claims. Like an external provisioner, it creates a volume that is reserved for the claim and
+// leaves binding to the binder.
+#include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -83,6 +85,21 @@ Plan PlanExpansion(const api::ObjectPtr& object, const api::ObjectPtr& volume) {
   return plan;
 }
 
+std::vector<std::string> MountedClaimsOf(const corev1::Pod& pod) {
+  std::vector<std::string> keys;
+  for (const corev1::Volume& volume : pod.spec().volumes()) {
+    const std::string claim = api::ClaimNameOf(pod, volume);
+    if (claim.empty() || !api::HasMountedVolume(pod, volume)) continue;
+    keys.push_back(absl::StrCat(pod.metadata().namespace_(), "/", claim));
+  }
+  return keys;
+}
+
+bool IsUnusedLocalPath(const api::ObjectPtr& volume) {
+  return volume != nullptr && api::LocalPathOf(volume->As<corev1::PersistentVolume>()) &&
+         !volume->meta().annotations().contains(api::kLocalPathUsedAnnotation);
+}
+
 class LocalPathProvisioner final : public Reconciler {
  public:
   explicit LocalPathProvisioner(const ControllerContext& context)
@@ -90,8 +107,20 @@ class LocalPathProvisioner final : public Reconciler {
         claims_(context.informers->Of<corev1::PersistentVolumeClaim>()),
         volumes_(context.informers->Of<corev1::PersistentVolume>()),
         classes_(context.informers->Of<storagev1::StorageClass>()),
-        nodes_(context.informers->Of<corev1::Node>()) {
+        nodes_(context.informers->Of<corev1::Node>()),
+        pods_(context.informers->Of<corev1::Pod>()) {
     EnqueueOnChange(claims_, context.runner);
+    pods_.AddHandler([this, runner = context.runner](const auto&, const api::ObjectPtr& pod) {
+      if (pod == nullptr) return;
+      for (const std::string& key : MountedClaimsOf(pod->As<corev1::Pod>())) {
+        const api::ObjectPtr claim = claims_.Get(key);
+        // At a start, the claim and its volume may be listed after the pod.
+        const api::ObjectPtr volume = claim == nullptr ? nullptr : VolumeOf(*claim);
+        if (volume != nullptr && !IsUnusedLocalPath(volume)) continue;
+        mounted_[key] = claim == nullptr ? "" : claim->meta().uid();
+        runner->Enqueue(key);
+      }
+    });
     for (client::Informer* informer : {&classes_, &nodes_}) {
       informer->AddHandler([this, runner = context.runner](const auto&, const auto&) {
         for (const std::string& key : waiting_) runner->Enqueue(key);
@@ -102,10 +131,11 @@ class LocalPathProvisioner final : public Reconciler {
   Plan Reconcile(const std::string& key) override {
     waiting_.erase(key);
     const api::ObjectPtr object = claims_.Get(key);
+    if (Plan plan = RecordUse(key, object); !plan.writes.empty()) return plan;
     if (object == nullptr || object->meta().has_deletion_timestamp()) return {};
     const auto& claim = object->As<corev1::PersistentVolumeClaim>();
     if (claim.status().phase() == "Bound") {
-      return PlanExpansion(object, volumes_.Get("/" + claim.spec().volume_name()));
+      return PlanExpansion(object, VolumeOf(*object));
     }
     if (!claim.spec().volume_name().empty() ||
         api::AnnotationValue(claim.metadata(), api::kProvisionerAnnotation) !=
@@ -119,6 +149,27 @@ class LocalPathProvisioner final : public Reconciler {
   }
 
  private:
+  api::ObjectPtr VolumeOf(const api::Object& claim) const {
+    return volumes_.Get("/" + claim.As<corev1::PersistentVolumeClaim>().spec().volume_name());
+  }
+
+  Plan RecordUse(const std::string& key, const api::ObjectPtr& claim) {
+    const auto mounted = mounted_.find(key);
+    if (mounted == mounted_.end()) return {};
+    const bool same =
+        claim != nullptr && (mounted->second.empty() || claim->meta().uid() == mounted->second);
+    const api::ObjectPtr volume = same ? VolumeOf(*claim) : nullptr;
+    if (!IsUnusedLocalPath(volume)) {
+      mounted_.erase(mounted);
+      return {};
+    }
+    auto used = volume->CopyAs<corev1::PersistentVolume>();
+    (*used->mutable_metadata()->mutable_annotations())[api::kLocalPathUsedAnnotation] = "true";
+    Plan plan;
+    plan.writes.push_back(client::Write::Update(std::move(used)));
+    return plan;
+  }
+
   Plan Provision(const api::ObjectPtr& object) const {
     const auto& claim = object->As<corev1::PersistentVolumeClaim>();
     const api::ObjectPtr found = classes_.Get("/" + api::StorageClassNameOf(claim));
@@ -168,6 +219,9 @@ class LocalPathProvisioner final : public Reconciler {
   client::Informer& volumes_;
   client::Informer& classes_;
   client::Informer& nodes_;
+  client::Informer& pods_;
+  // The UIDs of claims that a pod has mounted, until their volumes say so. The pod may be gone.
+  std::map<std::string, std::string> mounted_;
   std::set<std::string> waiting_;  // Claims that another class or node may unblock.
 };
 

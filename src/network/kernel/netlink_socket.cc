@@ -12,6 +12,7 @@
 #include <cerrno>
 
 #include "absl/strings/str_cat.h"
+#include "base/close_on_fork.h"
 #include "base/status.h"
 
 namespace skiff::network {
@@ -141,6 +142,7 @@ absl::StatusOr<NetlinkSocket> NetlinkSocket::Open(int family) {
     return absl::FailedPreconditionError(
         absl::StrCat("open a netlink socket of family ", family, ": ", nl_geterror(error)));
   }
+  MarkForFork(out.fd());
   // Without this, an error quotes the whole request.
   const int on = 1;
   setsockopt(out.fd(), SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof on);
