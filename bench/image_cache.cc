@@ -10,8 +10,7 @@ absl::StatusOr<Result> ImageCache(const Options& options) {
   const ScriptRun run(
       "image_cache.py",
       {"sh", absl::StrCat(SKIFF_SOURCE_DIR, "/tests/isolated.sh"), "env",
-       absl::StrCat("PYTHONPATH=", SKIFF_SOURCE_DIR, "/bindings/python:", SKIFF_SOURCE_DIR,
-                    "/tests"),
+       absl::StrCat("PYTHONPATH=", SKIFF_SOURCE_DIR, "/bindings/python"),
        absl::StrCat("SKIFF_LIBRARY=", SKIFF_BINARY_DIR, "/libskiff.so"), "/usr/bin/python3", "-B",
        absl::StrCat(SKIFF_SOURCE_DIR, "/bench/image_cache.py"), absl::StrCat(options.rounds)},
       scratch);

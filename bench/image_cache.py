@@ -3,19 +3,21 @@ Prints one "NAME VALUE" line a figure.
 
     python3 image_cache.py ROUNDS
 
-skiff and tests/support must be importable. Run it as root, in a network namespace of its own.
+skiff must be importable. Run it as root, in a network namespace of its own.
 """
 from __future__ import annotations
 
 import pathlib
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
 
 import skiff
-from support import image as test_image
 
+BASE = "box:1"
+MAKE_IMAGE = pathlib.Path(__file__).resolve().parents[1] / "examples/make-image.sh"
 JOBS_PER_ROUND = 20
 COPIED_FILES = 20
 SETTLE_SECONDS = 2.1  # Skiff rereads files that are newer than two seconds.
@@ -42,11 +44,11 @@ def until_started(cluster: skiff.Cluster, image: str | skiff.Image) -> float:
 
 
 def main(rounds: int, scratch: pathlib.Path) -> None:
-    test_image.write_image(scratch / "image.tar")
+    subprocess.run(["sh", MAKE_IMAGE, BASE, scratch / "image.tar"], check=True)
     (scratch / "app").mkdir()
     for i in range(COPIED_FILES):
         (scratch / f"app/{i}.py").write_bytes(bytes(10_000))
-    definition = (skiff.Image.from_registry(test_image.IMAGE).run("echo one > /one")
+    definition = (skiff.Image.from_registry(BASE).run("echo one > /one")
                   .run("echo two > /two").env(MODE="bench").copy(scratch / "app", "/app"))
     with skiff.Cluster() as cluster:
         cluster.load_image(scratch / "image.tar")
@@ -54,7 +56,7 @@ def main(rounds: int, scratch: pathlib.Path) -> None:
         until_started(cluster, definition)
         medians = []
         for _ in range(rounds):
-            pairs = [(until_started(cluster, definition), until_started(cluster, test_image.IMAGE))
+            pairs = [(until_started(cluster, definition), until_started(cluster, BASE))
                      for _ in range(JOBS_PER_ROUND)]
             medians.append([statistics.median(pair[i] for pair in pairs) for i in (0, 1)])
     print("definition_ms", statistics.median(built for built, _ in medians))
