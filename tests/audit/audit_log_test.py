@@ -111,6 +111,27 @@ class AuditLog(unittest.TestCase):
                 (HEAD + "rules: [{level: None, user: [a]}]", 'rules[0]: unknown field "user"'),
                 (HEAD + "rules: [{level: None, verbs: get}]", "verbs: expected a list")]:
             self.assertIn(message, self.server(policy).refusal())
+        for condition, message in [
+                ("resources: [{group: authentication.k8s.io/v1}]", "without a version"),
+                ("resources: [{group: v1}]", "without a version"),
+                ("resources: [{group: rbac}]", "its full name"),
+                ("resources: [{group: [apps]}]", "expected one string"),
+                ("resources: [{resources: [secret]}]", 'write "secrets" with the group ""'),
+                ("resources: [{resources: [tokenreviews]}]", 'group "authentication.k8s.io"'),
+                ("resources: [{group: example.com, resources: [Boat]}]", "lower-case plural"),
+                ("verbs: [get, CREATE]", '"CREATE" matches no request'),
+                ("verbs: [post], namespaces: [a]", '"post" matches no request'),
+                ("namespaces: [kube-*]", "list exact names"),
+                ("users: ['system:node:*']", "list exact names"),
+                ("nonResourceURLs: [healthz]", "begin with /"),
+                ("nonResourceURLs: [/a/*/b]", "only at the end"),
+                ("}, {level: None, users: [a]", "rules[1] is never reached")]:
+            policy = HEAD + f"rules: [{{level: None, {condition}}}]"
+            self.assertIn(message, self.server(policy).refusal())
+        self.server(HEAD + '''rules:
+- {level: None, verbs: [get, impersonate], namespaces: [""], resources: [
+   {group: extensions, resources: [deployments]}, {group: metrics.k8s.io, resources: [pods]},
+   {group: events.k8s.io, resources: [events]}, {resources: [events, "*/status"]}]}''').start()
         alone = Server(self.directory, "b", self.addCleanup)
         self.assertIn("both a policy file and a log path", alone.refusal("--audit-log-path", "x"))
 

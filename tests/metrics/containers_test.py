@@ -98,6 +98,22 @@ class ContainerMetricsTest(KubectlTest):
         self.assertIn("scrape pod silent: ",
                       self.kubectl("get", "--raw", f"{CUSTOM}/pods/silent/backlog", code=1)[1])
 
+    def test_many_samples_are_summed_or_refused(self):
+        self.kubectl("create", "namespace", "many")
+        self.addCleanup(self.kubectl, "delete", "pods", "--all", "-n", "many")
+        for name, count in ("some", 15000), ("flood", 100001):
+            pod = image.pod(name, f"cd /tmp; busybox seq {count} | busybox sed 's/.*/q{{n=\"&\"}} 0.0004/' "
+                                  "> metrics; busybox httpd -f -p 9100")
+            pod["metadata"]["annotations"] = {"prometheus.io/scrape": "true",
+                                              "prometheus.io/port": "9100"}
+            self.kubectl("create", "-n", "many", "-f", "-", given=json.dumps(pod).encode())
+        custom = CUSTOM.replace("default", "many")
+        self.assertEqual(eventually(lambda: self.items(f"{custom}/pods/some/q"))[0]["value"], "6")
+        eventually(lambda: "more than 100,000 samples"
+                   in self.kubectl("get", "--raw", f"{custom}/pods/flood/q", code=1)[1])
+        self.assertIn("may be incomplete; scrape pod flood", self.kubectl(
+            "get", "--raw", "/apis/external.metrics.k8s.io/v1beta1/namespaces/many/q", code=1)[1])
+
 
 if __name__ == "__main__":
     main()

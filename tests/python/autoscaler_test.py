@@ -112,6 +112,22 @@ class PublishedMetricTest(AutoscalerCase):
         self.assertEqual([self.after(15.1) for _ in range(3)], [8, 16, 20])
         self.assertEqual(self.condition("ScalingLimited")["reason"], "TooManyReplicas")
 
+    def test_frequent_values_do_not_compound_a_ratio(self):
+        self.start(workload(40), autoscaler(external({"type": "Value", "value": "10"}),
+                                            maxReplicas=200, behavior=NO_WINDOW))
+        self.assertEqual([self.publish(8 - step / 1000) for step in range(5)], [32] * 5)
+        self.assertEqual(self.after(15.1), 26)
+        self.assertEqual(self.publish(10), 26)
+        self.after(16)
+        self.assertEqual([self.publish(15 - step / 1000) for step in range(5)], [39] * 5)
+        self.assertEqual(self.publish(20), 52)  # A higher ratio still acts at once.
+
+    def test_frequent_values_do_not_compound_a_per_pod_metric(self):
+        self.start(workload(20, annotations={CPU: "40m"}))
+        self.after(400)
+        self.start(autoscaler(cpu(), external(), behavior=NO_WINDOW))
+        self.assertEqual([self.publish(step) for step in range(1, 6)], [16] * 5)
+
     def test_policies_limit_both_directions(self):
         policies = [{"type": "Pods", "value": 2, "periodSeconds": 60},
                     {"type": "Percent", "value": 50, "periodSeconds": 60}]

@@ -5,12 +5,16 @@
 #include <initializer_list>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "api/codec.h"
 #include "api/json_value.h"
+#include "api/resource.h"
+#include "api/validation/names.h"
 #include "base/status.h"
 
 namespace skiff::apiserver {
@@ -69,12 +73,126 @@ absl::Status ReadOmissions(const api::JsonValue& object, AuditRule* rule) {
   return absl::OkStatus();
 }
 
+absl::Status NeverMatches(absl::string_view field, absl::string_view value,
+                          absl::string_view remedy) {
+  return absl::InvalidArgumentError(
+      absl::StrCat(field, ": \"", value, "\" matches no request; ", remedy));
+}
+
+// Kinds that are not built in may be installed later, so only a recognizable mistake is refused.
+absl::Status CheckAuditResource(const std::string& group, const std::string& pattern) {
+  const std::vector<std::string> parts = absl::StrSplit(pattern, '/');
+  const auto is_name = [](const std::string& part) {
+    return part == "*" || api::CheckDns1123Label(part).empty();
+  };
+  const api::ResourceInfo* meant = nullptr;
+  bool is_built_in_group = false;
+  for (const api::ResourceInfo& known : api::Resources()) {
+    is_built_in_group |= known.group == group;
+    if (known.group == group && known.resource == parts[0]) {
+      meant = nullptr;
+      break;
+    }
+    const bool is_alias = absl::EqualsIgnoreCase(known.kind, parts[0]) ||
+                          absl::c_linear_search(known.short_names, parts[0]) ||
+                          absl::EqualsIgnoreCase(known.resource, parts[0]);
+    if (is_alias && (meant == nullptr || known.group == group)) meant = &known;
+  }
+  if (meant != nullptr && is_built_in_group) {
+    return NeverMatches(
+        "resources", pattern,
+        absl::StrCat("write \"", meant->resource, "\" with the group \"", meant->group, "\""));
+  }
+  if (parts.size() <= 2 && absl::c_all_of(parts, is_name) && pattern != "*/*") {
+    return absl::OkStatus();
+  }
+  return NeverMatches("resources", pattern,
+                      "write a lower-case plural, such as pods, pods/log, pods/*, */scale or *");
+}
+
+absl::Status CheckAuditResources(const AuditRule::GroupResources& wanted) {
+  const std::string& group = wanted.group;
+  if ((!group.empty() && group != "*" && !api::CheckDns1123Subdomain(group).empty()) ||
+      group == "v1" || group == "core") {
+    return NeverMatches("group", group,
+                        "write the API group without a version, or \"\" for the core group");
+  }
+  // Other groups have a dot, except for "extensions", which older policies still list.
+  const auto is_group = [&](const api::ResourceInfo& known) { return known.group == group; };
+  if (!absl::StrContains(group, '.') && group != "*" && group != "extensions" &&
+      absl::c_none_of(api::Resources(), is_group)) {
+    return NeverMatches("group", group, "write its full name, such as rbac.authorization.k8s.io");
+  }
+  for (const std::string& pattern : wanted.resources) {
+    SKIFF_RETURN_IF_ERROR(CheckAuditResource(group, pattern));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckAuditVerbs(const AuditRule& rule) {
+  std::vector<absl::string_view> possible;
+  if (rule.paths.empty()) {
+    possible = {"get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"};
+  }
+  if (rule.resources.empty() && rule.namespaces.empty()) {
+    if (possible.empty()) possible = {"get", "patch", "delete"};
+    possible.insert(possible.end(), {"post", "put", "head", "options"});
+  }
+  // Published policies list verbs such as impersonate beside real ones.
+  const auto is_possible = [&](const std::string& verb) {
+    return absl::c_linear_search(possible, verb);
+  };
+  for (const std::string& verb : rule.verbs) {
+    if (absl::c_all_of(verb, absl::ascii_islower) && absl::c_any_of(rule.verbs, is_possible))
+      continue;
+    return NeverMatches(
+        "verbs", verb,
+        absl::StrCat("leave verbs out to match all, or use ", absl::StrJoin(possible, ", ")));
+  }
+  return absl::OkStatus();
+}
+
+// A condition that nothing can meet lets requests fall through to a later rule, which may log the
+// bodies that this one was to keep out.
+absl::Status CheckAuditRuleCanMatch(const AuditRule& rule) {
+  constexpr char kExactNames[] = "list exact names, or leave the field out to match all";
+  std::vector<std::pair<const char*, const std::vector<std::string>*>> names = {
+      {"users", &rule.users}, {"userGroups", &rule.groups}};
+  for (const AuditRule::GroupResources& wanted : rule.resources) {
+    SKIFF_RETURN_IF_ERROR(CheckAuditResources(wanted));
+    names.emplace_back("resourceNames", &wanted.names);
+  }
+  for (const auto& [field, list] : names) {
+    for (const std::string& name : *list) {
+      if (absl::StrContains(name, '*')) return NeverMatches(field, name, kExactNames);
+    }
+  }
+  for (const std::string& name : rule.namespaces) {
+    if (name.empty() || api::CheckDns1123Label(name).empty()) continue;
+    return NeverMatches("namespaces", name, kExactNames);
+  }
+  for (const std::string& path : rule.paths) {
+    if (path == "*" || (path.starts_with('/') && path.find('*') >= path.size() - 1)) continue;
+    return NeverMatches("nonResourceURLs", path, "begin with /, and use * only at the end");
+  }
+  return CheckAuditVerbs(rule);
+}
+
+bool HasNoConditions(const AuditRule& rule) {
+  return rule.users.empty() && rule.groups.empty() && rule.verbs.empty() &&
+         rule.namespaces.empty() && rule.paths.empty() && rule.resources.empty();
+}
+
 absl::Status ReadAuditResources(const api::JsonValue& object, AuditRule* rule) {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<api::JsonValue> items, PolicyList(object, "resources"));
   for (const api::JsonValue& item : items) {
     SKIFF_RETURN_IF_ERROR(
         Annotate(CheckPolicyFields(item, {"group", "resources", "resourceNames"}), "resources"));
     AuditRule::GroupResources& out = rule->resources.emplace_back();
+    const api::JsonValue* group = item.Find("group");
+    if (group != nullptr && !group->is_null() && !group->is_string()) {
+      return absl::InvalidArgumentError("group: expected one string");
+    }
     out.group = item.TextOf("group");
     SKIFF_RETURN_IF_ERROR(AppendPolicyStrings(item, "resources", &out.resources));
     SKIFF_RETURN_IF_ERROR(AppendPolicyStrings(item, "resourceNames", &out.names));
@@ -106,6 +224,7 @@ absl::Status ReadAuditRule(const api::JsonValue& object, AuditRule* rule) {
     return absl::InvalidArgumentError(
         "nonResourceURLs cannot be combined with resources or namespaces");
   }
+  SKIFF_RETURN_IF_ERROR(CheckAuditRuleCanMatch(*rule));
   return ReadOmissions(object, rule);
 }
 
@@ -168,6 +287,12 @@ absl::StatusOr<AuditPolicy> AuditPolicy::Parse(absl::string_view text) {
   AuditPolicy out;
   for (const api::JsonValue& rule : rules) {
     const std::string place = absl::StrCat("rules[", out.rules_.size(), "]");
+    if (!out.rules_.empty() && HasNoConditions(out.rules_.back())) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          place,
+          " is never reached, because the rule before it matches every request: move that "
+          "rule to the end"));
+    }
     SKIFF_RETURN_IF_ERROR(Annotate(ReadAuditRule(rule, &out.rules_.emplace_back(defaults)), place));
   }
   return out;

@@ -20,6 +20,8 @@ struct SeriesSearch {
   SeriesList series;                    // Those that match.
   std::vector<api::ObjectPtr> objects;  // The described objects.
   std::string scrape_error;             // The first one.
+  // Set if a limit has excluded values, so that a sum over all pods would be too small for good.
+  std::string limit_error;
 };
 
 absl::StatusOr<std::vector<api::ObjectPtr>> ListForMetrics(Server* server,
@@ -53,24 +55,38 @@ absl::StatusOr<SeriesSearch> FindPublished(Server* server, const client::Metrics
   return out;
 }
 
+// An External metric has an entry for each series. A pod's own metric is their sum, which is
+// rounded once.
+absl::Status AddSeriesOfPod(const std::string& pod, const ScrapedMetrics& metrics,
+                            SeriesSearch* search) {
+  const auto family = metrics.find(search->query.metric);
+  if (family == metrics.end()) return absl::OkStatus();
+  std::vector<std::pair<client::PublishedSeries, double>> found;
+  for (const auto& [labels, value] : family->second) {
+    client::PublishedSeries series;
+    series.labels.insert(labels.begin(), labels.end());
+    series.labels["pod"] = series.object_name = pod;
+    if (!search->selector.Matches(series.labels)) continue;
+    if (found.empty() || search->query.resource.empty()) found.emplace_back(std::move(series), 0);
+    found.back().second += value;
+  }
+  for (auto& [series, value] : found) {
+    const auto quantity = client::MetricQuantity(value);
+    if (!quantity) return absl::ResourceExhaustedError("a value is beyond 9e15 in magnitude");
+    series.value = *quantity;
+    search->series.push_back(std::move(series));
+  }
+  return absl::OkStatus();
+}
+
 void AddScraped(const PodScraper::Results& results, SeriesSearch* search) {
   for (const auto& [pod, result] : results) {
-    if (!result.ok()) {
-      if (!search->scrape_error.empty()) continue;
-      search->scrape_error = absl::StrCat("; scrape pod ", pod, ": ", result.status().message());
-      continue;
-    }
-    const auto family = (*result)->find(search->query.metric);
-    if (family == (*result)->end()) continue;
-    for (const auto& [labels, value] : family->second) {
-      client::PublishedSeries series;
-      series.labels.insert(labels.begin(), labels.end());
-      series.labels["pod"] = series.object_name = pod;
-      const auto quantity = client::MetricQuantity(value);
-      if (!quantity || !search->selector.Matches(series.labels)) continue;
-      series.value = *quantity;
-      search->series.push_back(std::move(series));
-    }
+    const absl::Status added =
+        result.ok() ? AddSeriesOfPod(pod, **result, search) : result.status();
+    if (added.ok()) continue;
+    const std::string error = absl::StrCat("; scrape pod ", pod, ": ", added.message());
+    if (search->scrape_error.empty()) search->scrape_error = error;
+    if (absl::IsResourceExhausted(added)) search->limit_error = error;
   }
 }
 
@@ -102,6 +118,11 @@ absl::Status MetricNotFound(const SeriesSearch& search) {
 }
 
 absl::StatusOr<std::string> ExternalMetricsBody(const SeriesSearch& search) {
+  if (!search.limit_error.empty()) {
+    return absl::UnavailableError(absl::StrCat(
+        "the metric ", search.query.metric, " may be incomplete", search.limit_error,
+        "; export fewer series at the pod's prometheus.io/path, or publish the metric"));
+  }
   if (search.series.empty()) return MetricNotFound(search);
   std::string out =
       R"({"kind":"ExternalMetricValueList","apiVersion":"external.metrics.k8s.io/v1beta1",)"

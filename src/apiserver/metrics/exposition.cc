@@ -11,7 +11,7 @@
 namespace skiff::apiserver {
 namespace {
 
-constexpr size_t kMostScrapedSamples = 10'000;
+constexpr size_t kMostScrapedSamples = 100'000;
 
 bool TakeExpositionToken(absl::string_view* line, absl::string_view token) {
   *line = absl::StripLeadingAsciiWhitespace(*line);
@@ -50,7 +50,7 @@ bool TakeExpositionLabels(absl::string_view* line, SeriesLabels* labels) {
 
 }  // namespace
 
-ScrapedMetrics ParseExposition(absl::string_view text) {
+absl::StatusOr<ScrapedMetrics> ParseExposition(absl::string_view text) {
   ScrapedMetrics out;
   size_t samples = 0;
   for (absl::string_view line : absl::StrSplit(text, '\n')) {
@@ -65,7 +65,9 @@ ScrapedMetrics ParseExposition(absl::string_view text) {
     if (!absl::SimpleAtod(line.substr(0, line.find_first_of(" \t")), &value)) continue;
     if (!std::isfinite(value)) continue;
     out[name][std::move(labels)] = value;
-    if (++samples == kMostScrapedSamples) break;
+    if (++samples > kMostScrapedSamples) {
+      return absl::ResourceExhaustedError("the response has more than 100,000 samples");
+    }
   }
   return out;
 }

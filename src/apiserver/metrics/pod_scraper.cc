@@ -72,8 +72,10 @@ struct PodScraper::Target {
       result = status;
     } else if (ended->parser.status() != 200) {
       result = absl::UnavailableError(absl::StrCat("HTTP status ", ended->parser.status()));
+    } else if (auto parsed = ParseExposition(ended->parser.TakeBody()); !parsed.ok()) {
+      result = parsed.status();
     } else {
-      auto metrics = std::make_shared<ScrapedMetrics>(ParseExposition(ended->parser.TakeBody()));
+      auto metrics = std::make_shared<ScrapedMetrics>(*std::move(parsed));
       if (result.ok()) AddCounterRates(**result, now - finished_at, metrics.get());
       result = std::shared_ptr<const ScrapedMetrics>(std::move(metrics));
     }

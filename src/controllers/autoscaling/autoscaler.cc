@@ -2,6 +2,8 @@
 
 #include <google/protobuf/util/message_differencer.h>
 
+#include <algorithm>
+#include <cmath>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -20,6 +22,28 @@ void KeepTransitionTimes(const autoscalingv2::HorizontalPodAutoscalerStatus& bef
     if (earlier == nullptr || earlier->status() != condition.status()) continue;
     *condition.mutable_last_transition_time() = earlier->last_transition_time();
   }
+}
+
+// Whether the metric's proposal is a multiple of the current number of pods.
+bool IsRelativeToPods(const autoscalingv2::MetricStatus& metric) {
+  return !metric.object().current().has_average_value() &&
+         !metric.external().current().has_average_value();
+}
+
+// Each published value causes a decision, but a metric needs time to follow a change of replicas.
+// So a ratio applies to the count at the start of the sync period, and not to its own result.
+int32_t WithoutCompounding(int32_t proposed, int32_t current, const ScalingHistory& history,
+                           absl::Time now) {
+  double start = current;
+  for (const ScalingHistory::Entry& change : history.changes) {
+    if (change.time > now - kAutoscalerSyncPeriod) start -= change.replicas;
+  }
+  const double from_start = proposed * start / std::max(current, 1);
+  if (start > current && proposed < current) return std::min(current, CeilReplicas(from_start));
+  if (start < current && proposed > current) {
+    return std::max(current, CeilReplicas(std::floor(from_start)));
+  }
+  return proposed;
 }
 
 class AutoscalerPass {
@@ -123,13 +147,17 @@ class AutoscalerPass {
     for (int i = 0; i < spec_.metrics_size(); ++i) {
       const autoscalingv2::MetricSpec& metric = spec_.metrics(i);
       const auto& reading = observed_.readings.at(i);
-      const absl::StatusOr<ReplicaProposal> proposal =
+      absl::StatusOr<ReplicaProposal> proposal =
           reading.ok() ? ProposeReplicas(metric, *reading, workload, observed_.now)
                        : reading.status();
       // Entries correspond to spec.metrics by position, so a failed metric has an empty one.
       autoscalingv2::MetricStatus* const entry = status_.add_current_metrics();
       if (proposal.ok()) {
         *entry = proposal->status;
+        if (IsRelativeToPods(*entry)) {
+          proposal->replicas = WithoutCompounding(proposal->replicas, target.spec_replicas,
+                                                  decision_.history, observed_.now);
+        }
         if (!highest || proposal->replicas > highest->replicas) highest = *proposal;
         continue;
       }
