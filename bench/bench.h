@@ -34,6 +34,8 @@ absl::StatusOr<Result> Versus(const Options& options);
 absl::StatusOr<Result> ScheduleScaling(const Options& options);
 absl::StatusOr<Result> LargeCluster(const Options& options);
 absl::StatusOr<Result> ShortJobs(const Options& options);
+absl::StatusOr<Result> QueuedJobs(const Options& options);
+absl::StatusOr<Result> WorkerHeap(const Options& options);
 absl::StatusOr<Result> Boot();
 absl::StatusOr<Result> EnvtestStart(const Options& options);
 absl::StatusOr<Result> JobLatency();

@@ -47,5 +47,11 @@ absl::StatusOr<Result> LargeCluster(const Options& options) {
 absl::StatusOr<Result> ShortJobs(const Options& options) {
   return RunClusterLoad("short-jobs", options);
 }
+absl::StatusOr<Result> QueuedJobs(const Options& options) {
+  return RunClusterLoad("queued-jobs", options);
+}
+absl::StatusOr<Result> WorkerHeap(const Options& options) {
+  return RunClusterLoad("worker-heap", options);
+}
 
 }  // namespace skiff::bench

@@ -25,6 +25,8 @@ constexpr Bench kBenches[] = {
      &ScheduleScaling},
     {"large-cluster", "time and memory for 50,000 simulated nodes and 150,000 pods", &LargeCluster},
     {"short-jobs", "Jobs a second for a minute, and memory meanwhile", &ShortJobs},
+    {"queued-jobs", "the same through a queue that holds 10,000", &QueuedJobs},
+    {"worker-heap", "a worker's memory over 20,000 pods", &WorkerHeap},
     {"boot", "a cluster opened, ready, closed", &Always<&Boot>},
     {"envtest-start", "envtest's control plane started, beside kube-apiserver", &EnvtestStart},
     {"job-latency", "a Job created until it is Complete, beside crun", &Always<&JobLatency>},

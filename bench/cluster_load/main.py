@@ -12,8 +12,10 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
+import queued_jobs
 import short_jobs
 import versus
+import worker_heap
 from control_planes import KUBERNETES_PROGRAMS, Kubernetes, Skiff, SkiffOnEtcd, find_kubernetes
 from scheduling import CASES, PODS, Cluster, creates, pod
 
@@ -96,9 +98,22 @@ def run_short_jobs(args: argparse.Namespace) -> None:
         report("figure", short_jobs.measure(args.scratch, args.skiff, case, args.seconds))
 
 
+def run_queued_jobs(args: argparse.Namespace) -> None:
+    direct = short_jobs.measure(args.scratch, args.skiff, "containers", args.seconds)
+    queued = queued_jobs.measure(args.scratch, args.skiff, args.pods or 10000, args.seconds)
+    report("figure", {**queued, "short_jobs_per_s": direct["containers_per_s"]})
+    report("ratio", {"per_s": queued["per_s"] / direct["containers_per_s"]})
+
+
+def run_worker_heap(args: argparse.Namespace) -> None:
+    (runtime,) = choose(args.case or "linux", ("linux", "fake"))
+    report("figure", worker_heap.measure(args.scratch, args.skiff, runtime, args.pods or 20000))
+
+
 def main() -> None:
     benchmarks = {"versus": run_versus, "schedule-scaling": run_scaling,
-                  "large-cluster": run_large_cluster, "short-jobs": run_short_jobs}
+                  "large-cluster": run_large_cluster, "short-jobs": run_short_jobs,
+                  "queued-jobs": run_queued_jobs, "worker-heap": run_worker_heap}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("benchmark", choices=benchmarks)
     parser.add_argument("skiff")

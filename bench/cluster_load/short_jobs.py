@@ -4,6 +4,7 @@ from __future__ import annotations
 import subprocess
 import time
 from pathlib import Path
+from typing import Any
 
 from api_client import encode
 from control_planes import Skiff
@@ -15,12 +16,16 @@ MAKE_IMAGE = Path(__file__).parents[2] / "examples" / "make-image.sh"
 CLEANUP_LIMIT_S = 120
 
 
-def create_job(number: int) -> bytes:
-    return encode("POST", JOBS, {
+def job(number: int) -> dict[str, Any]:
+    return {
         "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": f"true-{number}"},
         "spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": 0, "template": {"spec": {
             "restartPolicy": "Never",
-            "containers": [{"name": "c", "image": "bench:v1", "command": ["/bin/true"]}]}}}})
+            "containers": [{"name": "c", "image": "bench:v1", "command": ["/bin/true"]}]}}}}
+
+
+def create_job(number: int) -> bytes:
+    return encode("POST", JOBS, job(number))
 
 
 def load_image(skiff: Skiff) -> None:
