@@ -37,6 +37,7 @@ struct NodeLayout {
   std::string state_dir;  // The node's own. Names on the host are derived from it.
   Subnet pods;
   Subnet services;
+  Subnet cluster_pods;  // The range that holds the pod subnets of all nodes.
   // The address at which other machines reach this one, or 0 if the cluster is local to it.
   uint32_t underlay = 0;
   // Of a cluster's nodes in one process, the first serves the machine's own addresses.
@@ -48,6 +49,9 @@ struct NodeLayout {
 
   uint32_t router() const { return RouterAddress(pods); }
   uint32_t host_address() const { return HostAddress(pods); }
+  // The source address of a pod's connection that leaves for the host and comes back to a published
+  // port. It is the subnet's last, because policies take the host address for the Ingress proxy.
+  uint32_t returning_address() const { return pods.base | ~pods.mask(); }
   uint32_t api_service_address() const { return services.base + 1; }
   // The Node's InternalIP.
   uint32_t node_address() const { return primary && underlay != 0 ? underlay : host_address(); }

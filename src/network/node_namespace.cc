@@ -253,6 +253,9 @@ absl::Status NodeNamespace::ConfigureInside() {
   SKIFF_RETURN_IF_ERROR(routing.SetRoute({.destination = layout_.pods}));
   SKIFF_RETURN_IF_ERROR(
       routing.SetRoute({.destination = {layout_.host_address(), 32}, .link = uplink_}));
+  SKIFF_RETURN_IF_ERROR(routing.SetRoute({.destination = {layout_.returning_address(), 32},
+                                          .link = uplink_,
+                                          .gateway = layout_.host_address()}));
   return routing.SetRoute({.link = uplink_, .gateway = layout_.host_address()});
 }
 

@@ -129,7 +129,10 @@ class NodeNetwork::Reconciler {
     if (change.type == RTM_DELRULE) {
       return change.After<fib_rule_hdr>().U32(FRA_FWMARK) == node_->mark();
     }
-    if (change.type == RTM_NEWADDR || change.type == RTM_DELADDR) overlay_.ScheduleSync();
+    if (change.type == RTM_NEWADDR || change.type == RTM_DELADDR) {
+      overlay_.ScheduleSync();
+      proxy_.ResyncPods();
+    }
     // A link that comes up gets the route to its subnet back, but not the direct routes.
     if (change.type == RTM_NEWROUTE && node_->layout().direct_subnet &&
         change.Fixed<rtmsg>().rtm_scope == RT_SCOPE_LINK) {

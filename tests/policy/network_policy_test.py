@@ -82,6 +82,21 @@ class TwoNodes(unittest.TestCase):
         self.assertFalse(connects(self.web, "10.96.0.1", 443))
         self.assertFalse(connects(self.web, "10.96.0.10", 53))
 
+    def test_a_pod_is_not_taken_for_the_ingress_proxy_at_a_published_port(self):
+        self.host.sh("ip address replace 198.51.100.1/32 dev lo")
+        self.cluster.service("balanced", {"app": "web"}, type="LoadBalancer",
+                             ports=[{"port": 7100, "targetPort": 8080}])
+        self.cluster.pod("published", {"role": "published"}, nodeName="node-0",
+                         ports=[{"containerPort": 8080, "hostPort": 7101}])
+        ports = [(address, port) for address in ("192.0.2.1", "198.51.100.1")
+                 for port in (self.node_port, 7100, 7101)]
+        probes = [(client, *port) for client in (self.near, self.alien) for port in ports]
+        expect(probes)
+        self.policy("proxy", {}, ingress=[{"from": [{
+            "namespaceSelector": namespace("kube-system"),
+            "podSelector": labels(**{"k8s-app": "skiff-ingress"})}]}])
+        expect([(self.host, self.far.ip, 8080)], probes)
+
     def test_selectors_follow_labels(self):
         self.policy("clients", labels(app="web"),
                     ingress=[{"from": [{"podSelector": labels(app="client")}]}])

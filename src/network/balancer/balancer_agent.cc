@@ -1,5 +1,6 @@
 #include "network/balancer/balancer_agent.h"
 
+#include "absl/strings/str_cat.h"
 #include "api/load_balancer.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 
@@ -50,6 +51,10 @@ std::vector<PortRoute> BalancerAgent::Update(const std::string& key, const api::
     auto opened = HealthCheckServer::Open(*node_, loop_);
     if (!opened.ok()) {
       logger_.Error("cannot serve the health check of %s: %s", key, opened.status().message());
+      events_->Record(
+          *object, "Warning", "PortUnavailable",
+          absl::StrCat("Node ", layout.node_name, " cannot serve the health check port ", port,
+                       ": ", opened.status().message()));
       return {};
     }
     health_checks_[key] = *std::move(opened);

@@ -1,7 +1,10 @@
 #include "network/balancer/health_check.h"
 
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
+
+#include <atomic>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -13,11 +16,36 @@ namespace {
 // A further connection closes the oldest, so silent clients cannot lock others out.
 constexpr size_t kMostHealthConnections = 64;
 constexpr size_t kLongestHealthRequest = 8192;
+constexpr absl::Duration kHealthAcceptRetry = absl::Milliseconds(100);
+
+// Of all nodes and clusters of the process.
+std::atomic<size_t> health_server_count = 0;
+std::atomic<size_t> health_connection_count = 0;
+
+// The limit for each of the two counts. Beyond it, a server may still have one connection.
+size_t MostHealthSockets() {
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  return files.rlim_cur / 64;
+}
 
 }  // namespace
 
+HealthCheckServer::HealthCheckServer(UvExecutor* loop) : loop_(loop) { ++health_server_count; }
+
+HealthCheckServer::~HealthCheckServer() {
+  loop_->Cancel(accept_timer_);
+  health_connection_count -= connections_.size();
+  --health_server_count;
+}
+
 absl::StatusOr<std::unique_ptr<HealthCheckServer>> HealthCheckServer::Open(
     const NodeNamespace& node, UvExecutor* loop) {
+  if (health_server_count >= MostHealthSockets()) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("Skiff serves at most ", MostHealthSockets(),
+                     " health checks; raise its limit of open files (ulimit -n)"));
+  }
   SKIFF_ASSIGN_OR_RETURN(UniqueFd socket,
                          node.inside().Bind(SOCK_STREAM, node.layout().router(), 0));
   sockaddr_in bound{};
@@ -48,14 +76,29 @@ void HealthCheckServer::Report(const metav1::ObjectMeta& service, size_t local_e
 
 void HealthCheckServer::Accept() {
   UniqueFd socket(accept4(listener_->fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-  if (!socket.valid()) return;
-  if (connections_.size() >= kMostHealthConnections) connections_.erase(connections_.begin());
+  if (!socket.valid()) {
+    if (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED) return;
+    // The process is out of descriptors or memory. Without a pause the loop would spin.
+    listener_->Watch(/*readable=*/false, /*writable=*/false);
+    accept_timer_ = loop_->PostAfter(
+        kHealthAcceptRetry, [this] { listener_->Watch(/*readable=*/true, /*writable=*/false); });
+    return;
+  }
+  if (connections_.size() >= kMostHealthConnections ||
+      (!connections_.empty() && health_connection_count >= MostHealthSockets())) {
+    Disconnect(connections_.begin()->first);
+  }
   const uint64_t number = ++accepted_;
   auto watched =
       dns::WatchedSocket::Open(std::move(socket), loop_, [this, number] { Read(number); });
   if (!watched.ok()) return;
   (*watched)->Watch(/*readable=*/true, /*writable=*/false);
   connections_[number].socket = *std::move(watched);
+  ++health_connection_count;
+}
+
+void HealthCheckServer::Disconnect(uint64_t number) {
+  health_connection_count -= connections_.erase(number);
 }
 
 void HealthCheckServer::Read(uint64_t number) {
@@ -71,7 +114,7 @@ void HealthCheckServer::Read(uint64_t number) {
       return;
     }
   }
-  connections_.erase(number);
+  Disconnect(number);
 }
 
 }  // namespace skiff::network

@@ -17,9 +17,12 @@ namespace skiff::network {
 
 class HealthCheckServer {
  public:
-  // Listens on a free port of the node's router address.
+  // Listens on a free port of the node's router address. kResourceExhausted: the servers of this
+  // process have their share of its open files.
   static absl::StatusOr<std::unique_ptr<HealthCheckServer>> Open(const NodeNamespace& node,
                                                                  UvExecutor* loop);
+
+  ~HealthCheckServer();
 
   void Report(const metav1::ObjectMeta& service, size_t local_endpoints);
   uint16_t port() const { return port_; }
@@ -30,8 +33,9 @@ class HealthCheckServer {
     std::string request;
   };
 
-  explicit HealthCheckServer(UvExecutor* loop) : loop_(loop) {}
+  explicit HealthCheckServer(UvExecutor* loop);
   void Accept();
+  void Disconnect(uint64_t number);
   void Read(uint64_t number);
 
   UvExecutor* const loop_;
@@ -40,6 +44,7 @@ class HealthCheckServer {
   std::string response_;
   std::map<uint64_t, Connection> connections_;  // In the order of their arrival.
   uint64_t accepted_ = 0;
+  Executor::TimerId accept_timer_ = 0;
 };
 
 }  // namespace skiff::network

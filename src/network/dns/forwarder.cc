@@ -16,7 +16,6 @@ namespace {
 
 constexpr absl::Duration kAttemptTimeout = absl::Seconds(2);
 constexpr size_t kFewestAttempts = 2;
-constexpr size_t kMostLookups = 256;  // Each holds a socket.
 constexpr size_t kMostWaitingQueries = 4096;
 constexpr uint32_t kLongestCacheSeconds = 30;
 constexpr size_t kMostCacheBytes = 4 << 20;
@@ -148,7 +147,7 @@ void Forwarder::Resolve(const Question& question, Callback done) {
   }
   const auto pending = lookups_.find(key);
   if (waiting_ >= kMostWaitingQueries ||
-      (pending == lookups_.end() && lookups_.size() >= kMostLookups)) {
+      (pending == lookups_.end() && lookups_.size() >= MostSockets())) {
     WarnOfFailure("too many queries are waiting for the host's resolvers");
     return done({Rcode::kServFail});
   }

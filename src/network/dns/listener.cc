@@ -17,7 +17,6 @@ namespace {
 constexpr int kBatchDatagrams = 64;
 constexpr size_t kLongestUdpQuery = 1232;
 constexpr int kReceiveBufferBytes = 1 << 20;
-constexpr size_t kMostTcpConnections = 256;
 constexpr absl::Duration kTcpIdleTimeout = absl::Seconds(10);
 constexpr absl::Duration kAcceptRetryDelay = absl::Milliseconds(100);
 
@@ -131,7 +130,7 @@ void Listener::OnConnection() {
     accept_timer_ = loop_->PostAfter(kAcceptRetryDelay, [this] { Start(); });
     return;
   }
-  if (connections_.size() >= kMostTcpConnections) Disconnect(connections_.begin()->first);
+  if (connections_.size() >= MostSockets()) Disconnect(connections_.begin()->first);
   const uint64_t id = next_connection_++;
   auto stream = MessageStream::Open(std::move(fd), loop_,
                                     {[this, id](absl::string_view query) { OnTcpQuery(id, query); },

@@ -1,7 +1,9 @@
 #include "network/dns/sockets.h"
 
+#include <sys/resource.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
@@ -15,6 +17,12 @@ constexpr size_t kMostQueuedOutput = 64 << 10;
 constexpr int kMostUnanswered = 32;
 
 }  // namespace
+
+size_t MostSockets() {
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  return std::clamp<size_t>(files.rlim_cur / 16, 8, 256);
+}
 
 struct WatchedSocket::Handle {
   uv_poll_t poll;

@@ -15,6 +15,10 @@
 
 namespace skiff::network::dns {
 
+// Returns how many sockets a listener or a forwarder may have open: 256, or fewer if the process's
+// limit of open files is low.
+size_t MostSockets();
+
 class WatchedSocket {
  public:
   // Makes the socket non-blocking. `on_ready` runs when a watched event or an error is pending.

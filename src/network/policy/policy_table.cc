@@ -97,7 +97,7 @@ void AddPeerLookups(const std::string& chain, NftField peer, NftBatch* batch) {
 void AddIngressChains(const NodeLayout& node, NftBatch* batch) {
   batch->AddChain("ingress");
   // The node is always admitted, for its probes. What comes through an entry port at the router
-  // address is not the node's: the host masquerades pods that connect to a node port.
+  // address is not the node's: it is a client of a published port.
   for (const uint32_t own : {node.host_address(), node.underlay}) {
     if (own == 0) continue;
     batch->AddRule("ingress",

@@ -71,14 +71,16 @@ PortEndpoints EndpointsOfPort(const corev1::ServicePort& port,
 void AddNodeRoutes(Frontend frontend, const Balancing& internal, const Balancing& external,
                    bool on_machine, const NodeLayout& node, std::vector<PortRoute>* routes) {
   frontend.address = node.host_address();
-  routes->push_back({.frontend = frontend, .internal = internal, .external = external});
+  routes->push_back(
+      {.frontend = frontend, .internal = internal, .external = external, .on_node = true});
   frontend.address = node.node_address();
   if (frontend.address != node.host_address()) {
-    routes->push_back({.frontend = frontend, .internal = internal});
+    routes->push_back({.frontend = frontend, .internal = internal, .on_node = true});
   }
   frontend.address = 0;
   if (on_machine) {
-    routes->push_back({.frontend = frontend, .external = external, .reserves_port = true});
+    routes->push_back(
+        {.frontend = frontend, .external = external, .reserves_port = true, .on_node = true});
   }
 }
 
@@ -134,6 +136,13 @@ std::optional<Subnet> ParseApiCidr(absl::string_view text) {
   if (!network) return std::nullopt;
   const absl::StatusOr<Subnet> subnet = Subnet::Parse(network->ToString());
   return subnet.ok() ? std::optional(*subnet) : std::nullopt;
+}
+
+bool IsPodOrServiceAddress(uint32_t address, const NodeLayout& node) {
+  const Subnet subnet{address & node.pods.mask(), node.pods.length};
+  const bool of_pods =
+      subnet == node.pods || (node.cluster_pods.length != 0 && node.cluster_pods.Contains(address));
+  return node.services.Contains(address) || (of_pods && address != HostAddress(subnet));
 }
 
 std::string Frontend::ToString() const {
@@ -227,7 +236,8 @@ std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& nod
         }
         routes.push_back({.frontend = frontend,
                           .external = target,
-                          .reserves_port = frontend.address != node.host_address()});
+                          .reserves_port = frontend.address != node.host_address(),
+                          .on_node = true});
         if (!kLoopbackSubnet.Contains(frontend.address)) routes.back().internal = target;
       }
     }

@@ -56,7 +56,15 @@ struct PortRoute {
   bool reserves_port = false;
   // Of two routes with one frontend, a ClusterIP's wins.
   bool is_cluster_ip = false;
+  // The route is of a node port, a host port, or a load balancer on the nodes' addresses.
+  bool on_node = false;
+
+  bool operator==(const PortRoute&) const = default;
 };
+
+// Returns whether `address` is reserved for pods, their gateways or ClusterIPs, so that no host
+// port, external IP or load balancer may use it.
+bool IsPodOrServiceAddress(uint32_t address, const NodeLayout& node);
 
 // `slices` are the Service's EndpointSlices. If `builtin` is set, it is the only endpoint, whatever
 // the slices say: the API server and DNS are served by Skiff itself.

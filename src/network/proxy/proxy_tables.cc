@@ -2,6 +2,8 @@
 
 #include <netinet/in.h>
 
+#include <algorithm>
+
 #include "base/fnv1a.h"
 #include "base/status.h"
 #include "network/kernel/conntrack.h"
@@ -45,6 +47,8 @@ ProxyTables::ProxyTables(const NodeNamespace* node, NetlinkSocket* host, Netlink
     : node_(node), host_(host), inside_(inside) {}
 
 void ProxyTables::Set(const std::string& owner, std::vector<PortRoute> routes) {
+  std::ranges::stable_sort(routes, {}, &PortRoute::frontend);
+  if (const auto old = routes_.find(owner); old != routes_.end() && old->second == routes) return;
   if (const auto old = routes_.extract(owner)) {
     for (const PortRoute& route : old.mapped()) {
       dirty_.insert(route.frontend);
@@ -65,8 +69,8 @@ std::pair<const Balancing*, const Balancing*> ProxyTables::Winners(const Fronten
   const auto owners = owners_.find(frontend);
   if (owners == owners_.end()) return {nullptr, nullptr};
   for (const std::string& owner : owners->second) {
-    for (const PortRoute& route : routes_.at(owner)) {
-      if (route.frontend != frontend) continue;
+    for (const PortRoute& route :
+         std::ranges::equal_range(routes_.at(owner), frontend, {}, &PortRoute::frontend)) {
       if (route.is_cluster_ip && route.internal) return {&*route.internal, nullptr};
       if (internal == nullptr && route.internal) internal = &*route.internal;
       if (external == nullptr && route.external) external = &*route.external;
@@ -127,8 +131,15 @@ void ProxyTables::Publish(const Frontend& frontend, const Balancing* wanted, Cha
   auto entry = entry_ports_.find(frontend);
   const bool published = entry != entry_ports_.end();
   if (!published) {
-    const uint16_t port = wanted == nullptr ? 0 : FreeEntryPort(frontend);
-    if (port == 0) return;
+    if (wanted != nullptr && entry_port_counts_[frontend.protocol] == kEntryPortCount) {
+      if (!starved_.insert(frontend).second) return;
+      starved_owners_.insert(owners_.at(frontend).begin(), owners_.at(frontend).end());
+      return;
+    }
+    starved_.erase(frontend);
+    if (wanted == nullptr) return;
+    const uint16_t port = FreeEntryPort(frontend);
+    ++entry_port_counts_[frontend.protocol];
     entry = entry_ports_.emplace(frontend, port).first;
     changes->host.AddElement(map, {KeyOf(frontend), ValueOf({router, port})});
   }
@@ -136,6 +147,7 @@ void ProxyTables::Publish(const Frontend& frontend, const Balancing* wanted, Cha
   if (wanted == nullptr) {
     changes->host.DeleteElement(map, KeyOf(frontend));
     entry_ports_.erase(entry);
+    --entry_port_counts_[frontend.protocol];
   }
   changes->host_udp |= frontend.protocol == IPPROTO_UDP && (!published || wanted == nullptr);
 }
@@ -177,6 +189,7 @@ absl::Status ProxyTables::Flush() {
     ResetHostTable(node_->layout(), node_->name(), &changes.host);
     programmed_.clear();
     entry_ports_.clear();
+    entry_port_counts_.clear();
     actions_.clear();
     for (const auto& [frontend, owners] : owners_) dirty_.insert(frontend);
     changes.udp = changes.host_udp = flushed_ || !node_->created();
@@ -188,6 +201,9 @@ absl::Status ProxyTables::Flush() {
     const auto [internal, external] = Winners(frontend);
     Program(frontend, internal, &changes);
     Publish(frontend, external, &changes);
+  }
+  for (const Frontend& frontend : std::set<Frontend>(starved_)) {
+    Publish(frontend, Winners(frontend).second, &changes);
   }
   for (NftElement& element : affinities) {
     if (element.timeout_ms != 0 && AffinityHolds(element)) {

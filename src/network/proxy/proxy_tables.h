@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "network/node_namespace.h"
@@ -34,6 +35,9 @@ class ProxyTables {
   void Invalidate() { rebuild_ = true; }
   // Programs the kernel, and then deletes the UDP flows and affinities that have become stale.
   absl::Status Flush();
+  // Returns the owners that have had a route left out since the last call, because all entry ports
+  // were in use. A later flush publishes the route once one is free.
+  std::set<std::string> TakeOwnersWithoutEntryPort() { return std::exchange(starved_owners_, {}); }
 
  private:
   struct Changes;
@@ -55,7 +59,7 @@ class ProxyTables {
   NetlinkSocket* const inside_;
 
   // The desired state.
-  std::map<std::string, std::vector<PortRoute>> routes_;
+  std::map<std::string, std::vector<PortRoute>> routes_;  // Each is sorted by frontend.
   std::map<Frontend, std::set<std::string>> owners_;
   std::set<Frontend> dirty_;
   std::optional<std::set<uint32_t>> direct_peers_;
@@ -65,6 +69,9 @@ class ProxyTables {
   // What the kernel has.
   std::map<Frontend, Balancing> programmed_;
   std::map<Frontend, uint16_t> entry_ports_;
+  std::map<uint8_t, uint32_t> entry_port_counts_;  // By protocol.
+  std::set<Frontend> starved_;                     // These wait for an entry port.
+  std::set<std::string> starved_owners_;
   std::map<ProxyAction, uint32_t> actions_;
   std::set<uint32_t> programmed_peers_;
 };

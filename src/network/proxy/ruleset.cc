@@ -154,9 +154,11 @@ void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBat
   // Replies to these two kinds of client would not pass the host's DNAT otherwise.
   batch->AddRule(
       out, NftRule().OutputInterface(host_link).Address(kSource, kLoopbackSubnet).Masquerade());
-  batch->AddRule(
-      out,
-      NftRule().OutputInterface(host_link).InputInterface(kAnyHostLink).WasDnatted().Masquerade());
+  batch->AddRule(out, NftRule()
+                          .OutputInterface(host_link)
+                          .InputInterface(kAnyHostLink)
+                          .WasDnatted()
+                          .Snat(node.returning_address()));
 
   batch->AddBaseChain("forward", "filter", NftHook::kForward, 0);
   // A route may have a smaller MTU than pods, as that of a VPN does. With the route's MSS in the

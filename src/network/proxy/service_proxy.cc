@@ -1,12 +1,8 @@
 #include "network/proxy/service_proxy.h"
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include "absl/strings/str_cat.h"
-#include "base/status.h"
+#include "absl/strings/strip.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
-#include "network/proxy/port_holder.h"
 
 namespace skiff::network {
 namespace {
@@ -18,24 +14,6 @@ std::string ServiceKeyOfSlice(const api::Object& slice) {
   const auto& labels = slice.meta().labels();
   const auto name = labels.find("kubernetes.io/service-name");
   return name == labels.end() ? "" : absl::StrCat(slice.meta().namespace_(), "/", name->second);
-}
-
-absl::StatusOr<UniqueFd> BindHostPort(const NetworkNamespace& host, const Frontend& frontend) {
-  const bool tcp = frontend.protocol == IPPROTO_TCP;
-  SKIFF_ASSIGN_OR_RETURN(
-      UniqueFd socket, host.Bind(tcp ? SOCK_STREAM : SOCK_DGRAM, frontend.address, frontend.port));
-  // Only a listening socket keeps others with SO_REUSEADDR off the port.
-  if (tcp && listen(socket.get(), 0) != 0) return ErrnoStatus(errno, "listen");
-  return socket;
-}
-
-// Lets pods, like other clients, reach the program that has a port at the machine's address.
-void LeaveToHost(Frontend frontend, const NodeLayout& node, std::vector<PortRoute>* routes) {
-  if (node.node_address() == node.host_address()) return;
-  frontend.address = node.node_address();
-  for (PortRoute& route : *routes) {
-    if (route.frontend == frontend) route.internal.reset();
-  }
 }
 
 }  // namespace
@@ -52,7 +30,8 @@ ServiceProxy::ServiceProxy(const NodeNamespace* node, ProxyTables* tables, clien
       services_(client, loop, api::ResourceOf<corev1::Service>()),
       slices_(client, loop, api::ResourceOf<discoveryv1::EndpointSlice>()),
       pods_(client, loop, api::ResourceOf<corev1::Pod>(),
-            {.field_selector = "spec.nodeName=" + node->layout().node_name}) {
+            {.field_selector = "spec.nodeName=" + node->layout().node_name}),
+      claims_(node, events) {
   services_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (before || now) dirty_services_.insert(client::Informer::KeyOf(now ? *now : *before));
     ScheduleSync();
@@ -82,8 +61,13 @@ void ServiceProxy::Rebuild() {
 
 void ServiceProxy::Resync() {
   for (const auto& [key, service] : services_.objects()) dirty_services_.insert(key);
-  for (const auto& [key, pod] : pods_.objects()) dirty_pods_.insert(key);
+  ResyncPods();
   Rebuild();
+}
+
+void ServiceProxy::ResyncPods() {
+  for (const auto& [key, pod] : pods_.objects()) dirty_pods_.insert(key);
+  ScheduleSync();
 }
 
 bool ServiceProxy::AdmitDirectPeers(const std::set<Subnet>& pods) {
@@ -129,6 +113,7 @@ void ServiceProxy::Sync() {
   for (const std::string& key : std::exchange(dirty_pods_, {})) SyncPod(key);
   const absl::Status flushed = tables_->Flush();
   if (!flushed.ok()) logger_.Error("cannot program Services: %s", flushed.message());
+  ReportUnpublished();
   // An object stays dirty while one of its ports is taken.
   if (retry_timer_ == 0 && (!flushed.ok() || !dirty_services_.empty() || !dirty_pods_.empty())) {
     retry_timer_ = loop_->PostAfter(kProxyRetry, [this] {
@@ -155,7 +140,7 @@ void ServiceProxy::SyncService(const std::string& key) {
     for (PortRoute& route : extend_(key, service, slices)) routes.push_back(std::move(route));
   }
   const std::string owner = "services/" + key;
-  if (!ReservePorts(owner, service, &routes)) dirty_services_.insert(key);
+  if (!claims_.Update(owner, service, &routes)) dirty_services_.insert(key);
   tables_->Set(owner, std::move(routes));
 }
 
@@ -164,42 +149,22 @@ void ServiceProxy::SyncPod(const std::string& key) {
   std::vector<PortRoute> routes;
   if (pod != nullptr) routes = RoutesOfPod(pod->As<corev1::Pod>(), node_->layout());
   const std::string owner = "pods/" + key;
-  if (!ReservePorts(owner, pod, &routes)) dirty_pods_.insert(key);
+  if (!claims_.Update(owner, pod, &routes)) dirty_pods_.insert(key);
   tables_->Set(owner, std::move(routes));
 }
 
-bool ServiceProxy::ReservePorts(const std::string& owner, const api::ObjectPtr& object,
-                                std::vector<PortRoute>* routes) {
-  std::map<Frontend, UniqueFd> before;
-  if (auto held = reserved_.extract(owner)) before = std::move(held.mapped());
-  bool complete = true;
-  for (PortRoute& route : *routes) {
-    if (!route.reserves_port || route.frontend.protocol == IPPROTO_SCTP) continue;
-    UniqueFd& socket = reserved_[owner][route.frontend];
-    const auto earlier = before.find(route.frontend);
-    if (earlier != before.end() && !socket.valid()) socket = std::move(earlier->second);
-    if (socket.valid()) continue;
-    absl::StatusOr<UniqueFd> bound = BindHostPort(node_->host(), route.frontend);
-    if (bound.ok()) {
-      socket = *std::move(bound);
-      continue;
-    }
-    route.external.reset();
-    complete = false;
-    if (route.frontend.address == 0) LeaveToHost(route.frontend, node_->layout(), routes);
-    if (earlier != before.end()) continue;  // It has been reported.
-    const NodeLayout& node = node_->layout();
-    const std::string holder = ProcessWithPort(node_->host(), route.frontend);
-    events_->Record(
-        *object, "Warning", "PortUnavailable",
-        absl::StrCat("Node ", node.node_name, " cannot publish ", route.frontend.ToString(), ": ",
-                     bound.status().message(), holder.empty() ? "" : ", by " + holder,
-                     ". Free the port or choose another",
-                     route.frontend.address != 0
-                         ? ""
-                         : "; meanwhile it is served at " + FormatIpv4(node.host_address())));
+void ServiceProxy::ReportUnpublished() {
+  for (const std::string& owner : tables_->TakeOwnersWithoutEntryPort()) {
+    absl::string_view key = owner;
+    const client::Informer& informer = absl::ConsumePrefix(&key, "pods/") ? pods_ : services_;
+    if (&informer == &services_) absl::ConsumePrefix(&key, "services/");
+    const api::ObjectPtr object = informer.Get(std::string(key));
+    if (object == nullptr) continue;
+    events_->Record(*object, "Warning", "PortUnavailable",
+                    absl::StrCat("Node ", node_->layout().node_name,
+                                 " cannot publish all ports: it publishes about 30,000 of one "
+                                 "protocol at most. Remove some host ports or node ports"));
   }
-  return complete;
 }
 
 }  // namespace skiff::network

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "client/event_recorder.h"
 #include "client/informer.h"
+#include "network/proxy/port_claims.h"
 #include "network/proxy/proxy_tables.h"
 
 namespace skiff::network {
@@ -36,6 +37,8 @@ class ServiceProxy {
   void Rebuild();
   // Computes all routes again, after the node's address has changed.
   void Resync();
+  // Checks the addresses of host ports again, after the host's have changed.
+  void ResyncPods();
   // Has the host's table admit these directly routed pod subnets. Returns whether it does already;
   // otherwise `programmed` is called later.
   bool AdmitDirectPeers(const std::set<Subnet>& pods);
@@ -47,10 +50,7 @@ class ServiceProxy {
   void Sync();
   void SyncService(const std::string& key);
   void SyncPod(const std::string& key);
-  // Binds the ports that the routes need, and withdraws the external routes whose port is taken.
-  // Returns false if there is such a route.
-  bool ReservePorts(const std::string& owner, const api::ObjectPtr& object,
-                    std::vector<PortRoute>* routes);
+  void ReportUnpublished();
 
   const NodeNamespace* const node_;
   ProxyTables* const tables_;
@@ -64,8 +64,7 @@ class ServiceProxy {
   client::Informer pods_;
   std::map<std::string, std::set<std::string>> slices_of_service_;
   std::map<std::string, Backend> builtin_;
-  // By owner. An invalid descriptor stands for a port that another program has.
-  std::map<std::string, std::map<Frontend, UniqueFd>> reserved_;
+  PortClaims claims_;
   std::set<std::string> dirty_services_;
   std::set<std::string> dirty_pods_;
   Executor::TimerId sync_timer_ = 0;
