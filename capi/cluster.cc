@@ -113,6 +113,14 @@ void skiff_options_set_load_balancer_pool(skiff_options* options, const char* ra
   if (options != nullptr) Set(options, &options->options.load_balancer_pool, range, "");
 }
 
+void skiff_options_set_ingress_exclusive_hosts(skiff_options* options, int enabled) {
+  if (options != nullptr) options->options.ingress_exclusive_hosts = enabled != 0;
+}
+
+void skiff_options_set_ingress_trusted_proxies(skiff_options* options, const char* ranges) {
+  if (options != nullptr) Set(options, &options->options.ingress_trusted_proxies, ranges, "");
+}
+
 void skiff_options_set_devices(skiff_options* options, const char* path) {
   if (options != nullptr) Set(options, &options->options.devices, path, "");
 }

@@ -183,6 +183,15 @@ SKIFF_API void skiff_options_set_cluster_domain(skiff_options* options, const ch
 SKIFF_API void skiff_options_set_disable(skiff_options* options, const char* names);
 SKIFF_API void skiff_options_set_load_balancer_pool(skiff_options* options, const char* range);
 
+/* Nonzero gives each Ingress host to the first namespace that uses it, and rejects it in all
+ * others. The default is 0. */
+SKIFF_API void skiff_options_set_ingress_exclusive_hosts(skiff_options* options, int enabled);
+/* Comma-separated IPv4 addresses and CIDRs of the load balancers whose X-Forwarded-* fields the
+ * Ingress proxy accepts. The string is copied. NULL or "": none. skiff_cluster_open returns INVALID
+ * for a malformed range. */
+SKIFF_API void skiff_options_set_ingress_trusted_proxies(skiff_options* options,
+                                                         const char* ranges);
+
 /* A file in the format of k3s' registries.yaml: mirrors, private CAs and credentials for image
  * pulls. The path is copied; skiff_cluster_open reads the file, and returns NOT_FOUND if it is
  * missing and INVALID if it is malformed. NULL or "": none. */

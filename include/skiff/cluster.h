@@ -133,6 +133,11 @@ struct ClusterOptions {
   std::set<std::string> disable;
   // The addresses of LoadBalancer Services, as a CIDR or "FIRST-LAST". Empty: the nodes' addresses.
   std::string load_balancer_pool;
+  // Gives each Ingress host to the first namespace that uses it, and rejects it in all others.
+  bool ingress_exclusive_hosts = false;
+  // Comma-separated IPv4 addresses and CIDRs of the load balancers in front of the Ingress proxy.
+  // The proxy accepts X-Forwarded-For, -Host, -Port and -Proto from these, and from nobody else.
+  std::string ingress_trusted_proxies;
   // Where the default scheduler puts a pod: "spread" (also if empty), on the emptiest node that
   // fits, or "binpack", on the fullest. It is not stored; give all members the same value.
   std::string scheduling_strategy;

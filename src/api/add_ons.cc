@@ -83,6 +83,23 @@ absl::StatusOr<AddOns> AddOns::Parse(absl::string_view disable, absl::string_vie
   return out;
 }
 
+absl::Status AddOns::SetIngressTrustedProxies(absl::string_view ranges) {
+  std::vector<Subnet> parsed;
+  for (absl::string_view item : absl::StrSplit(ranges, ',', absl::SkipWhitespace())) {
+    item = absl::StripAsciiWhitespace(item);
+    const std::optional<uint32_t> address = ParseIpv4(item);
+    const absl::StatusOr<Subnet> range = address ? Subnet{*address, 32} : Subnet::Parse(item);
+    if (!range.ok()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("option ingress_trusted_proxies: \"", item,
+                       "\" is not an IPv4 address or a range such as 192.168.1.0/24"));
+    }
+    parsed.push_back(*range);
+  }
+  ingress_trusted_proxies = std::move(parsed);
+  return absl::OkStatus();
+}
+
 std::string AddOns::Encode() const {
   if (*this == AddOns()) return "";
   std::vector<absl::string_view> names;
@@ -93,6 +110,12 @@ std::string AddOns::Encode() const {
   json.Member("disable") = JsonValue::String(absl::StrJoin(names, ","));
   if (load_balancer_pool) {
     json.Member("loadBalancerPool") = JsonValue::String(load_balancer_pool->ToString());
+  }
+  if (ingress_exclusive_hosts) json.Member("ingressHosts") = JsonValue::String("exclusive");
+  if (!ingress_trusted_proxies.empty()) {
+    std::vector<std::string> ranges;
+    for (const Subnet& range : ingress_trusted_proxies) ranges.push_back(range.ToString());
+    json.Member("ingressTrustedProxies") = JsonValue::String(absl::StrJoin(ranges, ","));
   }
   return json.ToString();
 }
@@ -109,6 +132,8 @@ AddOns AddOns::Decode(absl::string_view text) {
   if (const auto pool = ParseAddressPool(json->TextOf("loadBalancerPool")); pool.ok()) {
     out.load_balancer_pool = *pool;
   }
+  out.ingress_exclusive_hosts = json->TextOf("ingressHosts") == "exclusive";
+  out.SetIngressTrustedProxies(json->TextOf("ingressTrustedProxies")).IgnoreError();
   return out;
 }
 

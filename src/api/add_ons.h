@@ -1,4 +1,4 @@
-// The options of the built-in add-ons: which are disabled, and the load balancer's address pool.
+// The options of the built-in add-ons: which are disabled, and those of load balancers and Ingress.
 // Unlike the other network settings they are not stored with the data directory, and may change at
 // every start. The leader publishes its own in an annotation of the ServiceCIDR `kubernetes`.
 //
@@ -12,9 +12,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "base/ipv4.h"
 
 namespace skiff::api {
 
@@ -33,12 +35,16 @@ struct AddressPool {
 struct AddOns {
   std::set<AddOn> disabled;
   std::optional<AddressPool> load_balancer_pool;
+  bool ingress_exclusive_hosts = false;
+  std::vector<Subnet> ingress_trusted_proxies;
 
   bool IsDisabled(AddOn add_on) const { return disabled.contains(add_on); }
 
   // `disable` is a comma-separated list of names; `pool` is a CIDR, "FIRST-LAST" or empty.
   // kInvalidArgument names the malformed option.
   static absl::StatusOr<AddOns> Parse(absl::string_view disable, absl::string_view pool);
+  // `ranges` is a comma-separated list of IPv4 addresses and CIDRs.
+  absl::Status SetIngressTrustedProxies(absl::string_view ranges);
 
   // The published form is JSON, and the empty string for the defaults. Decode skips what it does
   // not understand, such as a name that a newer server has published.

@@ -8,6 +8,10 @@
 #include <set>
 #include <string>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "api/object.h"
 #include "api/storage.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
@@ -17,6 +21,7 @@ namespace skiff::api {
 inline constexpr char kIngressController[] = "skiff.dev/ingress";
 inline constexpr char kBuiltInIngressClass[] = "skiff";
 inline constexpr char kNginxIngressClass[] = "nginx";
+inline constexpr char kNginxAnnotationPrefix[] = "nginx.ingress.kubernetes.io/";
 inline constexpr char kDefaultIngressClassAnnotation[] =
     "ingressclass.kubernetes.io/is-default-class";
 
@@ -37,9 +42,26 @@ inline bool IsBuiltInIngressClass(const Object& object) {
 
 // The deprecated annotation takes precedence, as the API specifies. Empty: the Ingress has no
 // class.
+inline std::string IngressClassNameOf(const networkingv1::Ingress& ingress) {
+  const std::string name = AnnotationValue(ingress.metadata(), "kubernetes.io/ingress.class");
+  return name.empty() ? ingress.spec().ingress_class_name() : name;
+}
 inline std::string IngressClassNameOf(const Object& ingress) {
-  const std::string name = AnnotationValue(ingress.meta(), "kubernetes.io/ingress.class");
-  return name.empty() ? ingress.As<networkingv1::Ingress>().spec().ingress_class_name() : name;
+  return IngressClassNameOf(ingress.As<networkingv1::Ingress>());
+}
+
+// Returns the name of the Secret with the users of an Ingress's basic authentication. Returns the
+// empty string if there is none, or if the Secret is in another namespace.
+inline std::string BasicAuthSecretOf(const Object& ingress) {
+  const auto value = [&](absl::string_view name) {
+    const std::string key = absl::StrCat(kNginxAnnotationPrefix, name);
+    return std::string(absl::StripAsciiWhitespace(AnnotationValue(ingress.meta(), key)));
+  };
+  if (value("auth-type") != "basic") return "";
+  std::string name(absl::StripPrefix(value("auth-secret"), ingress.meta().namespace_() + "/"));
+  const bool valid =
+      absl::c_all_of(name, [](char c) { return absl::ascii_isalnum(c) || c == '-' || c == '.'; });
+  return valid ? name : "";
 }
 
 // The controller serves the classes that name it, `skiff` and `nginx` unless an IngressClass gives
@@ -60,6 +82,9 @@ class ServedIngressClasses {
   }
 
   bool Serves(const Object& ingress) const { return names_.contains(IngressClassNameOf(ingress)); }
+  bool Serves(const networkingv1::Ingress& ingress) const {
+    return names_.contains(IngressClassNameOf(ingress));
+  }
 
  private:
   std::set<std::string> names_ = {"", kBuiltInIngressClass, kNginxIngressClass};

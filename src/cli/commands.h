@@ -31,6 +31,8 @@ struct DevOptions {
   std::string cluster_domain;
   std::vector<std::string> disable;
   std::string load_balancer_pool;
+  bool ingress_exclusive_hosts = false;
+  std::string ingress_trusted_proxies;
   std::string scheduling_strategy;
   std::string encryption_key_file;
   AuditOptions audit;

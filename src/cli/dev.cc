@@ -49,6 +49,8 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.cluster_domain = options.cluster_domain;
   out.disable.insert(options.disable.begin(), options.disable.end());
   out.load_balancer_pool = options.load_balancer_pool;
+  out.ingress_exclusive_hosts = options.ingress_exclusive_hosts;
+  out.ingress_trusted_proxies = options.ingress_trusted_proxies;
   out.scheduling_strategy = options.scheduling_strategy;
   out.registries = options.registries;
   out.devices = options.devices;

@@ -158,6 +158,10 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "Add-ons to switch off: ingress,load-balancer,metrics,network-policy");
   command->add_option("--load-balancer-pool", options->load_balancer_pool,
                       "Addresses of LoadBalancer Services, CIDR or FIRST-LAST (the nodes' own)");
+  command->add_flag("--ingress-exclusive-hosts", options->ingress_exclusive_hosts,
+                    "Give each Ingress host to the first namespace that uses it");
+  command->add_option("--ingress-trusted-proxies", options->ingress_trusted_proxies,
+                      "CIDR,... of load balancers whose X-Forwarded-* fields are accepted (none)");
   AddKeyFile(command, options);
   AddAuditOptions(command, &options->audit);
   command->add_flag("-v,--verbose", options->verbose, "Say more on standard error");

@@ -62,6 +62,9 @@ struct ClientRequest {
   size_t max_body_bytes = size_t{1} << 30;  // Applies to a body that is collected, not streamed.
   // "HOST:PORT" to connect to. The certificate is still checked against the URL's host.
   std::string connect_to;
+  // Refuses to connect to loopback, link-local and unspecified addresses, whatever name leads
+  // there.
+  bool refuse_local_addresses = false;
   // A connected socket to use for this request alone. The caller keeps the descriptor.
   int connected_fd = -1;
   std::optional<ClientTls> tls;  // Overrides the client's.

@@ -1,6 +1,7 @@
 #include "http/client_transfer.h"
 
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -64,6 +65,26 @@ const char* HostCaBundle() {
     if (access(path, R_OK) == 0) return path;
   }
   return nullptr;
+}
+
+bool IsLocalAddress(const sockaddr& address) {
+  uint32_t ipv4 = 0;
+  if (address.sa_family == AF_INET6) {
+    const in6_addr& ipv6 = reinterpret_cast<const sockaddr_in6&>(address).sin6_addr;
+    if (!IN6_IS_ADDR_V4MAPPED(&ipv6)) {
+      return IN6_IS_ADDR_LOOPBACK(&ipv6) || IN6_IS_ADDR_LINKLOCAL(&ipv6) ||
+             IN6_IS_ADDR_UNSPECIFIED(&ipv6);
+    }
+    ipv4 = ntohl(ipv6.s6_addr32[3]);
+  } else {
+    ipv4 = ntohl(reinterpret_cast<const sockaddr_in&>(address).sin_addr.s_addr);
+  }
+  return ipv4 >> 24 == 0 || ipv4 >> 24 == 127 || ipv4 >> 16 == 0xa9fe;
+}
+
+curl_socket_t OpenUnlessLocal(void*, curlsocktype, curl_sockaddr* to) {
+  if (IsLocalAddress(to->addr)) return CURL_SOCKET_BAD;
+  return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }
 
 }  // namespace
@@ -181,6 +202,9 @@ void ClientTransfer::SetConnection(const UrlOrigin& origin) {
     return CURL_SOCKOPT_OK;
   };
   curl_easy_setopt(curl_, CURLOPT_SOCKOPTFUNCTION, opened);
+  if (request_.refuse_local_addresses) {
+    curl_easy_setopt(curl_, CURLOPT_OPENSOCKETFUNCTION, &OpenUnlessLocal);
+  }
   if (request_.connected_fd < 0) return;
   const curl_opensocket_callback open = [](void* fd, curlsocktype, curl_sockaddr*) {
     return fcntl(*static_cast<int*>(fd), F_DUPFD_CLOEXEC, 0);

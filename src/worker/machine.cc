@@ -135,10 +135,12 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   if (rootless_ != nullptr) return absl::OkStatus();
   kubelet->host_ip = FormatIpv4(layout.node_address());
   if (index != 0) return absl::OkStatus();
-  network_loop_.Post([this, node = network::ingress::IngressNode{kubelet->name, kubelet->host_ip}] {
-    ingress_ = std::make_unique<network::ingress::IngressController>(
-        node, options_.client, &network_loop_, Logger(options_.sink, "ingress"));
-  });
+  network_loop_.Post(
+      [this, node = network::ingress::IngressNode{kubelet->name, kubelet->host_ip,
+                                                  kubelet->state_dir, options_.network.domain}] {
+        ingress_ = std::make_unique<network::ingress::IngressController>(
+            node, options_.client, &network_loop_, Logger(options_.sink, "ingress"));
+      });
   for (const network::NetworkFinding& finding : network::CheckFirewall()) {
     if (finding.ok) continue;
     Logger(options_.sink, "network").Warning("%s; to allow it: %s", finding.detail, finding.remedy);
@@ -224,6 +226,7 @@ absl::StatusOr<network::NodeLayout> Machine::Register(int index, node::NodeOptio
   SKIFF_ASSIGN_OR_RETURN(layout.pods,
                          LeasePodSubnet(node, previous, options_.client, &network_loop_));
   annotations[api::kPreferredPodCidrAnnotation] = layout.pods.ToString();
+  layout.cluster_pods = configured.value_or(Subnet{layout.pods.base & 0xffff0000, 16});
 
   if (configured.ok() && !configured->Contains(layout.pods.base)) {
     return absl::FailedPreconditionError(absl::StrCat(

@@ -20,6 +20,8 @@ TEST(NullOptionsAndHandlesAreIgnored) {
   skiff_options_set_cluster_domain(NULL, "x");
   skiff_options_set_disable(NULL, "x");
   skiff_options_set_load_balancer_pool(NULL, "x");
+  skiff_options_set_ingress_exclusive_hosts(NULL, 1);
+  skiff_options_set_ingress_trusted_proxies(NULL, "x");
   skiff_options_set_verbosity(NULL, 1);
   skiff_options_free(NULL);
   skiff_error_free(NULL);

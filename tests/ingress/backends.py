@@ -23,8 +23,10 @@ RAW = {
                  b"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
     "unasked-upgrade": b"HTTP/1.1 101 Go\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n",
     "until-close": b"HTTP/1.0 200 OK\nServer: old\n\nall of it",
-    "early-hints": b"HTTP/1.1 103 Early Hints\r\n\r\n"
+    "early-hints": b"HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\n"
                    b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n",
+    "moved": b"HTTP/1.1 302 Found\r\nLocation: http://inner/x\r\nServer: old\r\n"
+             b"Set-Cookie: a=b; Path=/in/x; Domain=.inner\r\nConnection: close\r\n\r\n",
     "trailers": b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
                 b"2;x=y\r\nok\r\n0\r\nSum: 7\r\n\r\n",
 }
@@ -43,7 +45,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.headers["Transfer-Encoding"]:
             while size := int(self.rfile.readline().strip() or b"0", 16):
                 yield self.rfile.read(size + 2)[:-2]
-            self.rfile.readline()
+            while line := self.rfile.readline().strip():
+                self.headers["Trailer-Line"] = line.decode()
             return
         left = int(self.headers["Content-Length"] or 0)
         while left and (part := self.rfile.read(min(left, len(BLOCK)))):
@@ -99,6 +102,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(BLOCK)
             self.server.sent += len(BLOCK)
 
+    def act_verify(self):
+        """An authentication server. The client's field Verdict is the status."""
+        self.server.asked = self.command, self.headers
+        self.wfile.write(b"HTTP/1.1 %s X\r\nX-User: ann\r\nX-Other: 1\r\nSet-Cookie: fresh=1\r\n"
+                         b"WWW-Authenticate: Bearer\r\nContent-Length: 0\r\n\r\n"
+                         % self.headers.get("Verdict", "401").encode())
+
     def act_wait(self):
         self.server.release.wait()
         self.describe()
@@ -118,8 +128,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class HttpBackend(http.server.ThreadingHTTPServer):
     request_queue_size = 256
 
-    def __init__(self, name, cleanup, tls=None):
-        super().__init__((ADDRESS, 0), Handler)
+    def __init__(self, name, cleanup, tls=None, address=ADDRESS):
+        super().__init__((address, 0), Handler)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.name, self.port = name, self.server_address[1]

@@ -1,5 +1,6 @@
 """Ingress in a cluster: status addresses, classes, `--disable`, workers and what they may read."""
 
+import base64
 import contextlib
 import http.client
 import ssl
@@ -9,8 +10,10 @@ from ingress.ingress_case import (
     CLASSES,
     INGRESSES,
     SECRETS,
+    basic,
     ingress,
     make_certificate,
+    password_secret,
     rule,
     tls_secret,
 )
@@ -69,14 +72,14 @@ class SimulatedCluster(unittest.TestCase):
 
 
 class TwoMachines(unittest.TestCase):
-    def fetch(self, machine, trust):
+    def fetch(self, machine, trust, path="/", headers=None):
         context = ssl.create_default_context(cafile=trust)
         connection = http.client.HTTPConnection("web.test")
         try:
             with machine.host.socket(timeout=10) as plain, contextlib.closing(connection):
                 plain.connect((machine.host.ip, 443))
                 connection.sock = context.wrap_socket(plain, server_hostname="web.test")
-                connection.request("GET", "/")
+                connection.request("GET", path, headers=headers or {})
                 return connection.getresponse().read()
         except OSError as error:
             return type(error)
@@ -116,6 +119,21 @@ class TwoMachines(unittest.TestCase):
                                      ("DELETE", f"{SECRETS}/web", 403),
                                      ("DELETE", f"{INGRESSES}/web", 403)):
             self.assertEqual(node.ask(method, path)[0], wanted, path)
+
+        api.call("POST", INGRESSES, ingress(
+            "login", rule("web.test", ("/index.html", "web")),
+            annotations={"auth-type": "basic", "auth-secret": "users"}))
+        api.call("POST", SECRETS, password_secret("users", auth="ann:{PLAIN}x\nbob:clear\n",
+                                                  token="private"))
+        eventually(lambda: self.fetch(worker, files[0], "/index.html"),
+                   b"authentication is required\n")
+        self.assertEqual(self.fetch(worker, files[0], "/index.html", basic("ann", "x")), b"hello\n")
+        named = f"{SECRETS}?fieldSelector=metadata.name%3D"
+        (seen,) = node.get(f"{named}users&view=passwords")["items"]
+        self.assertEqual({key: base64.b64decode(text) for key, text in seen["data"].items()},
+                         {"auth": b"ann:{PLAIN}x\n1?:\n", "token": b""})
+        for path in f"{SECRETS}/users", f"{named}users", f"{named}unused&view=passwords":
+            self.assertEqual(node.ask("GET", path)[0], 403, path)
 
         server.stop()
         self.assertEqual(self.fetch(worker, files[0]), b"hello\n")

@@ -18,6 +18,7 @@ CLASSES = "/apis/networking.k8s.io/v1/ingressclasses"
 SECRETS = "/api/v1/namespaces/default/secrets"
 SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
 NGINX = "nginx.ingress.kubernetes.io/"
+ROUTED = ("b", 301, 302, 307, 308, 401, 403, 500, 502, 503)  # What a rule for `b` may lead to.
 
 Reply = collections.namedtuple("Reply", "status headers body")
 
@@ -53,6 +54,14 @@ def tls_secret(name, files):
     return {"metadata": {"name": name}, "type": "kubernetes.io/tls", "data": {
         key: base64.b64encode(file.read_bytes()).decode()
         for key, file in zip(("tls.crt", "tls.key"), files, strict=True)}}
+
+
+def password_secret(name, **data):
+    return {"metadata": {"name": name}, "stringData": data}
+
+
+def basic(user, password):
+    return {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()}
 
 
 def connect(host=None, trust=None, port=None, protocols=(), source=None):
@@ -112,11 +121,13 @@ def read_until(sock, end=None):
 class IngressCase(unittest.TestCase):
     """The Services `a` and `b` lead to HTTP servers of those names."""
 
+    FLAGS = ()
+
     @classmethod
     def setUpClass(cls):
         host = hosts.Namespace()
         host.sh(f"ip address replace {backends.ADDRESS}/32 dev lo")
-        cls.cluster = real_cluster.Cluster(host, cls.addClassCleanup)
+        cls.cluster = real_cluster.Cluster(host, cls.addClassCleanup, *cls.FLAGS)
         cls.call = cls.cluster.call
         cls.a, cls.b = (backends.HttpBackend(name, cls.addClassCleanup) for name in "ab")
         cls.service("a", cls.a.port)
@@ -145,7 +156,7 @@ class IngressCase(unittest.TestCase):
         self.call("POST", INGRESSES, ingress(name, *rules, rule(marker, ("/", "b")), **options))
         self.addCleanup(self.call, "DELETE", f"{INGRESSES}/{name}")
         # Connections go to the proxy's threads in turn.
-        eventually(lambda: all(served_by(marker) in ("b", 308, 403, 502, 503) for _ in range(4)))
+        eventually(lambda: all(served_by(marker) in ROUTED for _ in range(4)))
 
     def await_event(self, reason, *parts):
         eventually(lambda: any(all(part in message for part in parts)

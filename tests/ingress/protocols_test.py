@@ -53,8 +53,8 @@ def settled(probe):
 
 
 class Http2Client:
-    def __init__(self, sock):
-        self.sock = sock
+    def __init__(self, sock, host=HOST):
+        self.sock, self.host, self.hints = sock, host, []
         self.h2 = h2.connection.H2Connection(h2.config.H2Configuration(
             validate_outbound_headers=False, normalize_outbound_headers=False))
         self.h2.initiate_connection()
@@ -63,7 +63,8 @@ class Http2Client:
     def start(self, path, *fields, method="GET", body=None):
         stream = self.h2.get_next_available_stream_id()
         self.h2.send_headers(stream, [(":method", method), (":scheme", "https"), (":path", path),
-                                      (":authority", HOST), *fields], end_stream=body is None)
+                                      (":authority", self.host), *fields],
+                             end_stream=body is None)
         if body is not None:
             self.h2.send_data(stream, body, end_stream=True)
         self.sock.sendall(self.h2.data_to_send())
@@ -78,6 +79,8 @@ class Http2Client:
                     continue
                 if isinstance(event, h2.events.ResponseReceived):
                     status = int(dict(event.headers)[b":status"])
+                elif isinstance(event, h2.events.InformationalResponseReceived):
+                    self.hints.append(dict(event.headers))
                 elif isinstance(event, h2.events.DataReceived):
                     body += event.data
                 elif isinstance(event, h2.events.StreamEnded):
@@ -148,11 +151,23 @@ class Protocols(IngressCase):
 
     def test_kinds_of_responses(self):
         self.assertEqual(fetch(HOST, "/until-close").body, b"all of it")
-        self.assertEqual(fetch(HOST, "/early-hints").status, 204)
+        hints = b"GET /early-hints HTTP/1.1\r\nHost: app.test\r\nConnection: close\r\n\r\n"
+        self.assertRegex(self.raw(hints),
+                         b"^HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\nHTTP/1.1 204 ")
+        self.assertRegex(self.raw(hints.replace(b"1.1", b"1.0")), b"^HTTP/1.1 204 ")
+        client = self.http2()
+        self.assertEqual((client.result(client.start("/early-hints"))[0], client.hints),
+                         (204, [{b":status": b"103", b"link": b"</a.css>"}]))
         with connect() as sock:
             sock.sendall(b"GET /trailers HTTP/1.1\r\nHost: app.test\r\n\r\n")
             self.assertRegex(read_until(sock, b"7\r\n\r\n"), b"2\r\nok\r\n0\r\nSum: 7\r\n\r\n$")
         self.assertEqual(described(HOST, "/secure", "POST", bytes(300_000))["size"], 300_000)
+
+    def test_request_trailers(self):
+        reply = self.raw(POST + b"Transfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
+                         b"1\r\nx\r\n0\r\nSum: 7\r\nX-Real-IP: forged\r\n\r\n")
+        self.assertIn(b'["trailer-line", "Sum: 7"]', reply)
+        self.assertNotIn(b"forged", reply)
 
     def test_bodies_stream_in_both_directions(self):
         with connect(HOST, self.trust) as sock:

@@ -131,17 +131,18 @@ class Routing(IngressCase):
         self.apply("nginx", rule("n1.test", ("/", "a")), ingressClassName="nginx")
         self.apply("small", rule("n2.test", ("/", "a")), annotations={
             "proxy-body-size": "1k", "proxy-read-timeout": "1", "proxy-send-timeout": "soon",
-            "enable-cors": "true"})
+            "mirror-host": "m.test"})
         self.assertEqual(served_by("n1.test", "/", "POST", bytes(1 << 20)), "a")
         self.assertEqual(served_by("n1.test", "/", "POST", bytes((1 << 20) + 1)), 413)
         self.assertEqual(served_by("n2.test", "/", "POST", iter([bytes(1000)] * 2)), 413)
         self.assertEqual(served_by("n2.test", "/wait"), 504)
-        self.await_event("AnnotationIgnored", "enable-cors", "not supported")
+        self.await_event("AnnotationIgnored", "mirror-host", "not supported")
         self.await_event("AnnotationIgnored", "proxy-send-timeout", "value")
 
     def test_access_restrictions_are_applied_or_close_the_route(self):
         self.apply("open", rule("s.test", ("/", "a")))
-        closing = {"auth-url": "http://sso.test/", "auth-type": "basic", "auth-tls-secret": "ca",
+        closing = {"auth-url": "http://$http_x/", "auth-type": "digest", "auth-tls-secret": "ca",
+                   "auth-secret": "alone", "limit-rps": "many",
                    "whitelist-source-range": "10.0.0.0/33", "server-snippet": "deny all;",
                    "configuration-snippet": "add_header A b; deny all;",
                    "traefik.ingress.kubernetes.io/router.middlewares": "login",

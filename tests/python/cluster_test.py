@@ -38,6 +38,7 @@ class OpenAndClose(unittest.TestCase):
                                ({"load_balancer_pool": "10.0.0.9-10.0.0.1"}, "not an IPv4 range"),
                                ({"load_balancer_pool": "127.0.0.0/30"}, "reserved range"),
                                ({"load_balancer_pool": "10.96.3.0/28"}, "overlaps 10.96.0.0/16"),
+                               ({"ingress_trusted_proxies": "lb"}, 'proxies: "lb" is not'),
                                ({"registries": __file__}, "registries file"),
                                ({"listen": "nowhere"}, "nowhere")):
             with self.assertRaisesRegex(skiff.InvalidError, words):
@@ -49,6 +50,10 @@ class OpenAndClose(unittest.TestCase):
                     ({"disable": ["metrics", "ingress"]}, '{"disable":"ingress,metrics"}'),
                     ({"load_balancer_pool": "192.0.2.8/30"},
                      '{"disable":"","loadBalancerPool":"192.0.2.8-192.0.2.11"}'),
+                    ({"ingress_exclusive_hosts": True,
+                      "ingress_trusted_proxies": ["192.0.2.1", "10.0.0.0/8"]},
+                     '{"disable":"","ingressHosts":"exclusive",'
+                     '"ingressTrustedProxies":"192.0.2.1/32,10.0.0.0/8"}'),
                     ({}, None)):
                 with skiff.Cluster(directory, runtime="fake", nodes=0, **options) as cluster:
                     meta = cluster.get("servicecidrs", "kubernetes")["metadata"]

@@ -14,7 +14,7 @@ from static_link import Library
 PERMISSIVE = {"bzip2", "curl", "fmtlib", "google-perftools", "libuv1", "libzstd", "lz4", "nghttp2",
               "openssl", "protobuf", "re2", "rocksdb", "xz-utils"}
 # The relink kit carries the source code of these.
-LGPL = {"glibc", "libnl3", "libseccomp", "nettle"}
+LGPL = {"glibc", "libnl3", "libseccomp", "libxcrypt", "nettle"}
 # Code from the packages of these files is compiled into Skiff's objects.
 EMBEDDED = ("/usr/include/boost/version.hpp", "/usr/include/CLI/CLI.hpp",
             "/usr/share/javascript/chart.js/chart.min.js")
@@ -24,10 +24,10 @@ The program contains the libraries below. Each is named with its Debian source p
 `apt-get source NAME=VERSION` fetches. Where a library offers a choice of licences, Skiff uses it
 under the one that is not the GPL.
 
-The GNU C Library (in the pod shim), libnl and libseccomp are covered by the GNU Lesser General
-Public License, version 2.1, and Nettle by its version 3. You may modify them, link the program
-again, and reverse engineer it to debug such changes. Their source code, the program's object files
-and the link script are in {kit}.
+The GNU C Library (in the pod shim), libnl, libseccomp and libxcrypt are covered by the GNU Lesser
+General Public License, version 2.1, and Nettle by its version 3. You may modify them, link the
+program again, and reverse engineer it to debug such changes. Their source code, the program's
+object files and the link script are in {kit}.
 Whoever distributes the program must offer that file with it.
 
 """

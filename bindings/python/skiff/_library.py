@@ -62,6 +62,8 @@ _FUNCTIONS = {
     "skiff_options_set_cluster_domain": (None, _V, _S),
     "skiff_options_set_disable": (None, _V, _S),
     "skiff_options_set_load_balancer_pool": (None, _V, _S),
+    "skiff_options_set_ingress_exclusive_hosts": (None, _V, _I),
+    "skiff_options_set_ingress_trusted_proxies": (None, _V, _S),
     "skiff_options_set_strict": (None, _V, _I),
     "skiff_options_set_pod_max_pids": (None, _V, ctypes.c_int64),
     "skiff_options_set_eviction_hard": (None, _V, _S),

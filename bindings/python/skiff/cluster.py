@@ -84,6 +84,10 @@ class Cluster(Members, Embedded):
     "network-policy".  load_balancer_pool: the addresses of LoadBalancer Services, as a CIDR or
     "FIRST-LAST"; None: the nodes' addresses.  Both may change at every start.
 
+    ingress_exclusive_hosts: gives each Ingress host to the first namespace that uses it.
+    ingress_trusted_proxies: addresses and CIDRs of the load balancers whose X-Forwarded-* fields
+    the Ingress proxy accepts.
+
     registries: a file in the format of k3s' registries.yaml, with mirrors, private CAs and
     credentials for image pulls.
 
@@ -122,7 +126,9 @@ class Cluster(Members, Embedded):
                  encryption_key_file: str | os.PathLike[str] | None = None,
                  audit: Audit | None = None,
                  lightweight_nodes: bool = False, strict: bool = False,
-                 pod_max_pids: int = 0):
+                 pod_max_pids: int = 0,
+                 ingress_exclusive_hosts: bool = False,
+                 ingress_trusted_proxies: str | Iterable[str] = ()):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -148,6 +154,10 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_disable(
                 options, _text(disable if isinstance(disable, str) else ",".join(disable)))
             lib.skiff_options_set_load_balancer_pool(options, _text(load_balancer_pool))
+            lib.skiff_options_set_ingress_exclusive_hosts(options, int(ingress_exclusive_hosts))
+            lib.skiff_options_set_ingress_trusted_proxies(
+                options, _text(ingress_trusted_proxies if isinstance(ingress_trusted_proxies, str)
+                               else ",".join(ingress_trusted_proxies)))
             lib.skiff_options_set_registries(
                 options, _text(None if registries is None else os.fsencode(registries)))
             lib.skiff_options_set_devices(

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/errors.h"
+#include "apiserver/admission/ingress_hosts.h"
 #include "apiserver/admission/node_restriction.h"
 #include "base/status.h"
 
@@ -51,6 +52,7 @@ AdmissionPlugins DefaultAdmission(AdmissionPlugins own) {
       {"PersistentVolumeClaimResize", nullptr, CheckClaimGrowth},
       {"StorageObjectInUseProtection", ProtectUse, nullptr},
       {"DefaultIngressClass", AdmitIngressClass, nullptr},
+      {"ExclusiveIngressHosts", nullptr, CheckIngressHosts},
       {"CertificateApproval", nullptr, CheckCertificateApproval, /*all_paths=*/true},
       {"CertificateSigning", nullptr, CheckCertificateSigning, /*all_paths=*/true},
       {"CertificateSubjectRestriction", nullptr, CheckCertificateSubject},

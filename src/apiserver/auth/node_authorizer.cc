@@ -125,7 +125,7 @@ bool IsTlsSecretOrAbsent(const store::Snapshot& state, absl::string_view name_sp
 
 // Every node runs the Ingress proxy. The built-in class is absent if that is disabled.
 bool ServedIngressUsesSecret(const store::Snapshot& state, absl::string_view name_space,
-                             absl::string_view name) {
+                             absl::string_view name, bool for_passwords = false) {
   if (name_space.empty() || name.empty()) return false;
   api::ServedIngressClasses classes;
   bool enabled = false;
@@ -139,9 +139,11 @@ bool ServedIngressUsesSecret(const store::Snapshot& state, absl::string_view nam
   bool found = false;
   state.Scan(store::Prefix(api::ResourceOf<networkingv1::Ingress>(), name_space), "",
              [&](absl::string_view, const api::ObjectPtr& one) {
+               const auto named = [&](const auto& tls) { return tls.secret_name() == name; };
                found = classes.Serves(*one) &&
-                       absl::c_any_of(one->As<networkingv1::Ingress>().spec().tls(),
-                                      [&](const auto& tls) { return tls.secret_name() == name; });
+                       (for_passwords
+                            ? api::BasicAuthSecretOf(*one) == name
+                            : absl::c_any_of(one->As<networkingv1::Ingress>().spec().tls(), named));
                return !found;
              });
   return found;
@@ -176,6 +178,9 @@ class NodeRelations {
               (asked.verb != "get" || IsTlsSecretOrAbsent(state_, asked.name_space, asked.name)));
     }
     if (resource == "configmaps") return Uses(PodUsesConfigMap, asked.name_space, asked.name);
+    if (resource == "secrets/passwords") {
+      return ServedIngressUsesSecret(state_, asked.name_space, asked.name, /*for_passwords=*/true);
+    }
     if (resource == "serviceaccounts") return Uses(PodUsesAccount, asked.name_space, asked.name);
     if (resource == "persistentvolumeclaims") {
       return Uses(PodUsesClaim, asked.name_space, asked.name);

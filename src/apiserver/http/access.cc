@@ -140,13 +140,21 @@ absl::StatusOr<UserPtr> Impersonated(const Authorizer& authorizer, const UserPtr
   return UserPtr(std::move(out));
 }
 
+bool AsksForView(const Request& request, absl::string_view resource, absl::string_view view) {
+  if (request.Query("view") != view) return false;
+  const RequestInfo info = InfoOf(request);
+  return info.group.empty() && info.resource == resource && info.subresource.empty() &&
+         (info.verb == "list" || info.verb == "watch");
+}
+
 }  // namespace
 
 bool AsksForPodAddresses(const Request& request) {
-  if (request.Query("view") != kPodAddressesView) return false;
-  const RequestInfo info = InfoOf(request);
-  return info.group.empty() && info.resource == "pods" && info.subresource.empty() &&
-         (info.verb == "list" || info.verb == "watch");
+  return AsksForView(request, "pods", kPodAddressesView);
+}
+
+bool AsksForPasswordHashes(const Request& request) {
+  return AsksForView(request, "secrets", "passwords");
 }
 
 Attributes AttributesOf(const User& user, const RequestInfo& info, absl::string_view path) {
@@ -182,6 +190,7 @@ absl::StatusOr<UserPtr> Access::Admit(const Exchange& exchange, const RequestInf
   }
   asked.field_selector = request.Query("fieldSelector");
   if (AsksForPodAddresses(request)) asked.subresource = kPodAddressesView;
+  if (AsksForPasswordHashes(request)) asked.subresource = "passwords";
   SKIFF_RETURN_IF_ERROR(Permit(asked));
   requester->allowed = true;
   return acting;

@@ -41,6 +41,8 @@ struct Access {
 // Whether the request lists or watches pods with "?view=addresses". It is authorized as the
 // subresource pods/addresses, so every pod of the answer must pass through PodAddressesOf.
 bool AsksForPodAddresses(const Request& request);
+// The same for Secrets with "?view=passwords", secrets/passwords and api::PasswordHashesOf.
+bool AsksForPasswordHashes(const Request& request);
 
 // As Authorizer is asked for it.
 Attributes AttributesOf(const User& user, const RequestInfo& info, absl::string_view path);

@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "api/codec.h"
 #include "api/errors.h"
+#include "api/password_file.h"
 #include "apiserver/aggregation/front_proxy.h"
 #include "apiserver/audit/audited_exchange.h"
 #include "apiserver/auth/node_authorizer.h"
@@ -569,6 +570,9 @@ void ApiHandler::SendList(const ExchangePtr& exchange, const Target& target,
   if (!result.ok()) return SendErrorOrAsk(exchange, target, result.status());
   if (AsksForPodAddresses(exchange->request())) {
     for (api::ObjectPtr& pod : result->items) pod = PodAddressesOf(*pod);
+  }
+  if (AsksForPasswordHashes(exchange->request())) {
+    for (api::ObjectPtr& secret : result->items) secret = api::PasswordHashesOf(*secret);
   }
   SendList(*exchange, *target.resource, *format, *result);
 }

@@ -6,6 +6,7 @@
 #include "api/codec.h"
 #include "api/errors.h"
 #include "api/json_value.h"
+#include "api/password_file.h"
 #include "api/time.h"
 #include "apiserver/auth/node_authorizer.h"
 #include "apiserver/http/answer.h"
@@ -61,6 +62,7 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
         include_(ReadIncludeObject(exchange_->request())),
         in_messages_(WebSocket::IsAsked(exchange_->request())),
         addresses_only_(AsksForPodAddresses(exchange_->request())),
+        passwords_only_(AsksForPasswordHashes(exchange_->request())),
         loop_(loop),
         fan_out_(std::move(fan_out)) {}
 
@@ -100,6 +102,7 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
       if (event.type != client::EventType::kBookmark) {
         waiting_.push_back(event);
         if (addresses_only_) waiting_.back().object = PodAddressesOf(*event.object);
+        if (passwords_only_) waiting_.back().object = api::PasswordHashesOf(*event.object);
       } else if (query_.initial_bookmark) {
         waiting_.push_back(Bookmark(event.revision, /*initial=*/true));
       }
@@ -256,6 +259,7 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
   const IncludeObject include_;
   const bool in_messages_;  // Of a WebSocket, one for each event.
   const bool addresses_only_;
+  const bool passwords_only_;
   Executor* const loop_;
   const std::shared_ptr<FanOut> fan_out_;
   std::unique_ptr<ServedWatch> watch_;

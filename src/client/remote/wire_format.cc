@@ -48,6 +48,9 @@ void AddSelectors(const api::ResourceInfo& resource, absl::string_view labels,
       !absl::StrContains(fields, "spec.nodeName=")) {
     AddQuery("view", "addresses", target);
   }
+  if (&resource == &api::ResourceOf<corev1::Secret>() && absl::StrContains(fields, "type=Opaque")) {
+    AddQuery("view", "passwords", target);
+  }
 }
 
 absl::StatusOr<api::ObjectPtr> DecodeObject(const google::protobuf::Message& prototype,

@@ -78,6 +78,8 @@ absl::StatusOr<api::ClusterNetwork> WithAddOnOptions(api::ClusterNetwork network
                                                      const ClusterOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(network.add_ons, api::AddOns::Parse(absl::StrJoin(options.disable, ","),
                                                              options.load_balancer_pool));
+  network.add_ons.ingress_exclusive_hosts = options.ingress_exclusive_hosts;
+  SKIFF_RETURN_IF_ERROR(network.add_ons.SetIngressTrustedProxies(options.ingress_trusted_proxies));
   const std::optional<api::AddressPool>& pool = network.add_ons.load_balancer_pool;
   for (const std::string& text : {network.cluster_cidr, network.service_cidr}) {
     const absl::StatusOr<Subnet> range = Subnet::Parse(text);

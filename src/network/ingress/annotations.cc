@@ -1,7 +1,8 @@
 #include "network/ingress/annotations.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
-#include <map>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -12,14 +13,13 @@
 #include "absl/strings/strip.h"
 #include "api/ingress_class.h"
 #include "base/percent_encode.h"
+#include "client/informer.h"
+#include "network/ingress/snippet.h"
 
 namespace skiff::network::ingress {
 namespace {
 
-constexpr absl::string_view kNginxAnnotationDomain = "nginx.ingress.kubernetes.io";
 constexpr RouteLimits kNginxLimits = {.body_bytes = 1 << 20, .read_ms = 60'000, .send_ms = 60'000};
-
-bool ReadFlagValue(absl::string_view text, bool* out) { return absl::SimpleAtob(text, out); }
 
 bool ReadSeconds(absl::string_view text, uint32_t* out_ms) {
   uint32_t seconds = 0;
@@ -49,124 +49,205 @@ bool ReadRewriteTarget(absl::string_view text, std::string* out) {
   for (size_t at = text.find('$'); at != absl::string_view::npos; at = text.find('$', at + 1)) {
     if (at + 1 == text.size() || !absl::ascii_isdigit(text[at + 1])) return false;
   }
-  if (absl::StrContains(text, "://")) return false;
   *out = PercentEncode(text, "/-._~!$&'()*+,;=:@?%");
   return true;
 }
 
-// The proxy listens on IPv4, so IPv6 ranges match no client.
-bool ReadSourceRanges(absl::string_view text, std::vector<Subnet>* out) {
-  for (absl::string_view item : absl::StrSplit(text, ',', absl::SkipWhitespace())) {
-    item = absl::StripAsciiWhitespace(item);
-    if (absl::c_count(item, ':') >= 2) continue;
-    const size_t slash = item.find('/');
-    const std::optional<uint32_t> address = ParseIpv4(item.substr(0, slash));
-    Subnet range{.length = 32};
-    if (!address ||
-        (slash != item.npos && !absl::SimpleAtoi(item.substr(slash + 1), &range.length)) ||
-        range.length < 0 || range.length > 32) {
-      return false;
-    }
-    range.base = *address & range.mask();
-    out->push_back(range);
+void ReadTransport(AnnotationSet* annotations, IngressSettings* out) {
+  RouteLimits& limits = out->policy.limits;
+  annotations->Read("proxy-body-size",
+                    [&](auto text) { return ReadByteSize(text, &limits.body_bytes); });
+  for (const auto& [name, timeout_ms] : {std::pair{"proxy-connect-timeout", &limits.connect_ms},
+                                         {"proxy-read-timeout", &limits.read_ms},
+                                         {"proxy-send-timeout", &limits.send_ms}}) {
+    annotations->Read(name, [to = timeout_ms](auto text) { return ReadSeconds(text, to); });
   }
-  return true;
-}
-
-// Returns whether the value is valid, or nothing if the annotation is not supported.
-std::optional<bool> ReadNginxAnnotation(absl::string_view name, absl::string_view value,
-                                        IngressSettings* out) {
-  RoutePolicy& policy = out->policy;
-  if (name == "rewrite-target") return ReadRewriteTarget(value, &policy.rewrite_target);
-  if (name == "use-regex") return ReadFlagValue(value, &out->regex_paths);
-  if (name == "ssl-redirect") return ReadFlagValue(value, &policy.redirect_with_certificate);
-  if (name == "force-ssl-redirect") return ReadFlagValue(value, &policy.redirect_always);
-  if (name == "proxy-body-size") return ReadByteSize(value, &policy.limits.body_bytes);
-  if (name == "proxy-connect-timeout") return ReadSeconds(value, &policy.limits.connect_ms);
-  if (name == "proxy-read-timeout") return ReadSeconds(value, &policy.limits.read_ms);
-  if (name == "proxy-send-timeout") return ReadSeconds(value, &policy.limits.send_ms);
-  if (name == "backend-protocol") return ReadBackendProtocol(value, &out->protocol);
-  if (name == "canary") return ReadFlagValue(value, &out->canary);
-  if (name == "denylist-source-range") return ReadSourceRanges(value, &policy.denied_sources);
-  // With both names, the older one counts, as in ingress-nginx: it sorts last.
-  if (name == "whitelist-source-range" || name == "allowlist-source-range") {
-    return value.empty() || ReadSourceRanges(value, &policy.allowed_sources.emplace());
-  }
-  // These ask for what the proxy does anyway.
-  if ((name == "proxy-buffering" || name == "proxy-request-buffering") && value == "off")
+  annotations->Read("backend-protocol",
+                    [&](auto text) { return ReadBackendProtocol(text, &out->protocol); });
+  annotations->Read("proxy-request-buffering", [&](absl::string_view text) {
+    if (text != "on" && text != "off") return false;
+    out->policy.buffers_requests = text == "on";
     return true;
-  if (name == "proxy-http-version" && value == "1.1") return true;
-  return std::nullopt;
+  });
+  // These tune buffers that the proxy does not have, or ask for what it does anyway.
+  for (const char* name :
+       {"proxy-buffering", "proxy-buffer-size", "proxy-buffers-number", "proxy-busy-buffers-size",
+        "proxy-max-temp-file-size", "client-body-buffer-size"}) {
+    annotations->Read(name, [](absl::string_view) { return true; });
+  }
+  for (const auto& [name, value] : {std::pair{"proxy-http-version", "1.1"},
+                                    {"load-balance", "round_robin"},
+                                    {"enable-access-log", "false"},
+                                    {"service-upstream", "false"},
+                                    {"ssl-passthrough", "false"},
+                                    {"preserve-trailing-slash", "true"}}) {
+    annotations->Read(name, [given = value](absl::string_view text) { return text == given; });
+  }
 }
 
-// Whether every line of an nginx snippet is one directive that adds a response header.
-bool OnlyAddsHeaders(absl::string_view snippet) {
-  for (absl::string_view line : absl::StrSplit(snippet, '\n', absl::SkipWhitespace())) {
-    line = absl::StripAsciiWhitespace(line);
-    if (!absl::StartsWith(line, "add_header ") && !absl::StartsWith(line, "more_set_headers ")) {
-      return false;
-    }
-    char quote = 0;
-    for (const char c : absl::StripSuffix(line, ";")) {
-      if (c == '\\' || (c == ';' && quote == 0)) return false;
-      if (c == quote) {
-        quote = 0;
-      } else if (quote == 0 && (c == '"' || c == '\'')) {
-        quote = c;
-      }
-    }
+void ReadRedirects(AnnotationSet* annotations, IngressSettings* out) {
+  RoutePolicy& policy = out->policy;
+  annotations->ReadFlag("ssl-redirect", &policy.redirect_with_certificate);
+  annotations->ReadFlag("force-ssl-redirect", &policy.redirect_always);
+  annotations->ReadFlag("from-to-www-redirect", &out->www_redirect);
+  for (const auto& [name, status] :
+       {std::pair{"permanent-redirect", 301}, {"temporal-redirect", 302}}) {
+    Redirect redirect{status};
+    if (!annotations->ReadTemplate(name, &redirect.location)) continue;
+    annotations->Read(absl::StrCat(name, "-code"), [&](absl::string_view text) {
+      int code = 0;
+      if (!absl::SimpleAtoi(text, &code) || code < 300 || code > 308 || code == 304) return false;
+      redirect.status = code;
+      return true;
+    });
+    policy.redirect = redirect;
   }
+  annotations->Read("app-root", [&](absl::string_view path) {
+    const auto location = TextTemplate::Parse(absl::StrCat("$scheme://$http_host", path));
+    if (!location || !absl::StartsWith(path, "/")) return false;
+    if (path != "/") out->root_redirect = Redirect{302, *location};
+    return true;
+  });
+}
+
+// Reads "FROM TO".
+bool ReadReplacement(absl::string_view text, Replacement* out) {
+  const std::vector<absl::string_view> words = absl::StrSplit(text, ' ', absl::SkipEmpty());
+  if (words.size() != 2) return text == "off";
+  const std::optional<TextTemplate> to = TextTemplate::Parse(words[1]);
+  // nginx takes a text that begins with '~' for a regular expression.
+  if (!to || words[0].find_first_of("~$") != absl::string_view::npos) return false;
+  *out = {std::string(words[0]), *to};
   return true;
 }
 
-// It errs on the side of closing a route, and knows the words of other controllers too.
-bool MayRestrictAccess(absl::string_view name, absl::string_view value) {
-  if (value.empty() || value == "false") return false;
-  if (absl::StrContains(name, "snippet")) return !OnlyAddsHeaders(value);
-  constexpr absl::string_view kWords[] = {
-      "auth",      "whitelist",   "allowlist",   "allow-list",    "blacklist",   "denylist",
-      "deny-list", "block-",      "modsecurity", "owasp",         "middlewares", "plugins",
-      "jwt",       "app-protect", "client-ca",   "inbound-cidrs", "policies",    "blocklist"};
-  return absl::c_any_of(kWords,
-                        [&](absl::string_view word) { return absl::StrContains(name, word); });
+void ReadMessageEdits(AnnotationSet* annotations, RoutePolicy* policy) {
+  annotations->Read("rewrite-target",
+                    [&](auto text) { return ReadRewriteTarget(text, &policy->rewrite_target); });
+  annotations->ReadTemplate("upstream-vhost", &policy->upstream_host);
+  if (TextTemplate prefix; annotations->ReadTemplate("x-forwarded-prefix", &prefix)) {
+    policy->request_edits.push_back({"X-Forwarded-Prefix", prefix});
+  }
+  for (const char* name : {"server-snippet", "configuration-snippet"}) {
+    annotations->Read(name, [&](absl::string_view text) {
+      const std::optional<SnippetEdits> edits = ParseSnippet(text);
+      if (!edits) return false;
+      absl::c_copy(edits->request, std::back_inserter(policy->request_edits));
+      absl::c_copy(edits->response, std::back_inserter(policy->response_edits));
+      if (!edits->host.empty()) policy->upstream_host = edits->host;
+      return true;
+    });
+  }
+  annotations->Read("proxy-cookie-path",
+                    [&](auto text) { return ReadReplacement(text, &policy->cookie_path); });
+  annotations->Read("proxy-cookie-domain",
+                    [&](auto text) { return ReadReplacement(text, &policy->cookie_domain); });
+  annotations->Read("proxy-redirect-from", [&](absl::string_view from) {
+    std::string to;
+    annotations->ReadText("proxy-redirect-to", &to);
+    return from == "off" || ReadReplacement(absl::StrCat(from, " ", to), &policy->location);
+  });
 }
 
-bool IsControllerDomain(absl::string_view domain) {
-  return absl::EndsWith(domain, "ingress.kubernetes.io") || domain == "nginx.org" ||
-         domain == "nginx.com" || absl::StartsWith(domain, "haproxy") || domain == "konghq.com" ||
-         domain == "k8s.apisix.apache.org";
+void ReadCors(AnnotationSet* annotations, RoutePolicy* policy) {
+  bool enabled = false;
+  annotations->ReadFlag("enable-cors", &enabled);
+  if (!enabled) return;
+  Cors& cors = policy->cors.emplace();
+  cors.origins = {"*"};
+  annotations->Read("cors-allow-origin", [&](absl::string_view list) {
+    cors.origins = SplitAnnotationList(absl::AsciiStrToLower(list));
+    return true;
+  });
+  const auto add = [&](const char* annotation, const char* field, std::string value) {
+    annotations->ReadText(annotation, &value);
+    if (!value.empty()) cors.fields.emplace_back(field, value);
+  };
+  add("cors-allow-methods", "Access-Control-Allow-Methods",
+      "GET, PUT, POST, DELETE, PATCH, OPTIONS");
+  add("cors-allow-headers", "Access-Control-Allow-Headers",
+      "DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,"
+      "Range,Authorization");
+  add("cors-expose-headers", "Access-Control-Expose-Headers", "");
+  add("cors-max-age", "Access-Control-Max-Age", "1728000");
+  bool credentials = true;
+  annotations->Read("cors-allow-credentials", [&](absl::string_view text) {
+    credentials = false;
+    return absl::SimpleAtob(text, &credentials);
+  });
+  if (credentials) cors.fields.emplace_back("Access-Control-Allow-Credentials", "true");
+}
+
+void ReadAffinity(AnnotationSet* annotations, RoutePolicy* policy) {
+  annotations->ReadTemplate("upstream-hash-by", &policy->hash_key);
+  if (!annotations->Read("affinity", [](absl::string_view kind) { return kind == "cookie"; })) {
+    return;
+  }
+  CookieAffinity& cookie = policy->affinity.emplace();
+  cookie.name = "INGRESSCOOKIE";
+  annotations->ReadToken("session-cookie-name", &cookie.name);
+  annotations->ReadText("session-cookie-path", &cookie.path);
+  annotations->ReadFlag("session-cookie-secure", &cookie.secure);
+  uint32_t seconds = 0;
+  annotations->ReadNumber("session-cookie-expires", &seconds);
+  annotations->ReadNumber("session-cookie-max-age", &seconds);
+  if (seconds != 0) absl::StrAppend(&cookie.attributes, "; Max-Age=", seconds);
+  for (const auto& [name, attribute] : {std::pair{"session-cookie-domain", "; Domain="},
+                                        {"session-cookie-samesite", "; SameSite="}}) {
+    std::string value;
+    if (annotations->ReadToken(name, &value)) absl::StrAppend(&cookie.attributes, attribute, value);
+  }
+  // A client keeps its endpoint as long as that answers, and then gets a new cookie.
+  for (const char* name :
+       {"affinity-mode", "session-cookie-change-on-failure", "session-cookie-hash"}) {
+    annotations->Read(name, [](absl::string_view) { return true; });
+  }
+}
+
+void ReadCanary(AnnotationSet* annotations, IngressSettings* out) {
+  bool enabled = false;
+  annotations->ReadFlag("canary", &enabled);
+  if (!enabled) return;
+  CanaryRule& rule = out->canary.emplace();
+  annotations->ReadToken("canary-by-header", &rule.field);
+  annotations->ReadText("canary-by-header-value", &rule.field_value);
+  annotations->Read("canary-by-header-pattern", [&](absl::string_view text) {
+    rule.field_pattern = std::make_shared<const re2::RE2>(std::string(text), re2::RE2::Quiet);
+    return rule.field_pattern->ok();
+  });
+  annotations->ReadToken("canary-by-cookie", &rule.cookie);
+  annotations->ReadNumber("canary-weight", &rule.weight);
+  annotations->ReadNumber("canary-weight-total", &rule.total_weight);
+  if (rule.total_weight == 0) rule.total_weight = 100;
 }
 
 }  // namespace
 
 IngressSettings ReadAnnotations(const api::ObjectPtr& ingress, std::vector<Problem>* problems) {
   IngressSettings out;
+  out.policy.ingress = client::Informer::KeyOf(*ingress);
   if (api::IngressClassNameOf(*ingress) == api::kNginxIngressClass) {
     out.policy.limits = kNginxLimits;
     out.policy.redirect_with_certificate = true;
+    out.policy.buffers_requests = true;
   }
-  const auto& annotations = ingress->meta().annotations();
-  for (const auto& [key, text] :
-       std::map<std::string, std::string>(annotations.begin(), annotations.end())) {
-    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(key, '/');
-    const auto& [domain, name] = parts;
-    if (!IsControllerDomain(domain)) continue;
-    const absl::string_view value = absl::StripAsciiWhitespace(text);
-    const std::optional<bool> valid =
-        domain == kNginxAnnotationDomain ? ReadNginxAnnotation(name, value, &out) : std::nullopt;
-    if (valid.value_or(false)) continue;
-    const std::string fault = absl::StrCat(
-        "annotation ", key, valid ? " has a value that is not understood" : " is not supported");
-    if (MayRestrictAccess(name, value)) {
-      out.policy.closed = true;
-      problems->push_back({ingress, "RouteClosed",
-                           fault + " and may restrict access, so requests get status 503; remove "
-                                   "or correct it, or use another ingress controller"});
-    } else {
-      problems->push_back({ingress, "AnnotationIgnored", fault + " and is ignored"});
-    }
-  }
-  out.regex_paths |= !out.policy.rewrite_target.empty();
+  AnnotationSet annotations(ingress);
+  annotations.ReadFlag("use-regex", &out.regex_paths);
+  annotations.Read("server-alias", [&](absl::string_view list) {
+    const std::string lower_case = absl::AsciiStrToLower(list);
+    out.aliases = absl::StrSplit(lower_case, absl::ByAnyChar(", "), absl::SkipEmpty());
+    if (absl::StrContains(list, '~')) out.aliases.clear();  // A regular expression.
+    return !out.aliases.empty();
+  });
+  ReadTransport(&annotations, &out);
+  ReadRedirects(&annotations, &out);
+  ReadMessageEdits(&annotations, &out.policy);
+  ReadCors(&annotations, &out.policy);
+  ReadAffinity(&annotations, &out.policy);
+  ReadCanary(&annotations, &out);
+  ReadAccessAnnotations(*ingress, &annotations, &out);
+  out.policy.closed = annotations.ReportRest(problems);
+  out.restrictions = annotations.Restrictions();
   return out;
 }
 

@@ -42,11 +42,14 @@ Stream* Http1Connection::Open(const Head& request, StreamHandler* handler) {
 }
 
 void Http1Connection::SendResponse(const Head& head) {
+  const bool informational = head.status < 200 && head.status != 101;
+  if (informational && http10_) return;  // RFC 9110, 15.2.
   std::string& out = output();
   ReserveForMessage(head, &out);
   absl::StrAppend(&out, "HTTP/1.1 ", head.status, " ",
                   head.reason.empty() ? ReasonPhrase(head.status) : head.reason, "\r\n");
-  if (head.status == 100) {
+  if (informational) {
+    AppendFields(head.fields, &out);
     out += "\r\n";
     return Schedule();
   }
@@ -252,7 +255,8 @@ void Http1Connection::OnResponseHead(absl::string_view text) {
     StartTunnel();
     return handler_->OnResponse(head);
   }
-  if (head.status < 200) return;
+  if (head.status == 100) return;
+  if (head.status < 200) return handler_->OnResponse(head);
   head.upgrade = {};
   if (head.status == 204) head.length.reset();
   head.has_body = !head_request_ && head.status != 204 && head.status != 304 && head.length != 0U;

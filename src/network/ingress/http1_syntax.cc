@@ -164,6 +164,8 @@ bool IsConnectionField(absl::string_view name) {
          FieldNameIs(name, "http2-settings");
 }
 
+bool IsToken(absl::string_view text) { return !TakeToken(&text).empty() && text.empty(); }
+
 bool ListHas(absl::string_view list, absl::string_view item) {
   for (const absl::string_view one : absl::StrSplit(list, ',')) {
     if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(one), item)) return true;
@@ -182,14 +184,21 @@ std::optional<uint64_t> ParseLength(absl::string_view text) {
 absl::string_view ReasonPhrase(int status) {
   constexpr std::pair<int, absl::string_view> kPhrases[] = {
       {100, "Continue"},
+      {103, "Early Hints"},
       {200, "OK"},
+      {204, "No Content"},
+      {301, "Moved Permanently"},
+      {302, "Found"},
+      {307, "Temporary Redirect"},
       {308, "Permanent Redirect"},
       {400, "Bad Request"},
+      {401, "Unauthorized"},
       {403, "Forbidden"},
       {404, "Not Found"},
       {408, "Request Timeout"},
       {413, "Content Too Large"},
       {431, "Request Header Fields Too Large"},
+      {500, "Internal Server Error"},
       {501, "Not Implemented"},
       {502, "Bad Gateway"},
       {503, "Service Unavailable"},

@@ -12,6 +12,8 @@ namespace skiff::network::ingress {
 
 // Whether the field concerns one connection or the framing of the message, and is not forwarded.
 bool IsConnectionField(absl::string_view name);
+// Whether the text can be a method or a field name.
+bool IsToken(absl::string_view text);
 // Whether a comma-separated list has the item, in any case.
 bool ListHas(absl::string_view list, absl::string_view item);
 // Parses the digits of a Content-Length.

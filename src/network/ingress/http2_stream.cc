@@ -10,6 +10,8 @@
 namespace skiff::network::ingress {
 namespace {
 
+constexpr uint32_t kMaxInformationalResponses = 8;
+
 // nghttp2 copies the text, and puts the names in lower case.
 class NameValues {
  public:
@@ -112,7 +114,9 @@ void Http2Stream::SendResponse(const Head& head) {
   list.Add(":status", status.Piece());
   list.AddFieldsOf(head);
   session_->Schedule();
-  if (head.status == 100) {
+  if (head.status < 200) {
+    // Their frames wait outside the flow control, so their number is limited.
+    if (++informational_count_ > kMaxInformationalResponses) return;
     nghttp2_submit_headers(session_->session_, NGHTTP2_FLAG_NONE, id_, nullptr, list.data(),
                            list.size(), nullptr);
     return;
@@ -220,7 +224,10 @@ void Http2Stream::OnHeaders(bool ends) {
   }
   Head head = HeadOfBlock(block.View());
   if (has_head_) return OnEnd(head.fields);
-  if (!session_->to_client() && head.status < 200) return;
+  if (!session_->to_client() && head.status < 200) {
+    if (head.status > 101 && handler_ != nullptr) handler_->OnResponse(head);
+    return;
+  }
   has_head_ = true;
   received_all_ = ends;
   head.has_body = !ends;

@@ -59,6 +59,7 @@ class Http2Stream final : public Stream {
   std::string pending_;  // Body that is to be sent, from `taken_` on.
   size_t taken_ = 0;
   size_t unconsumed_bytes_ = 0;  // Received while paused.
+  uint32_t informational_count_ = 0;
   bool too_many_fields_ = false;
   bool has_head_ = false;
   bool received_all_ = false;

@@ -12,6 +12,7 @@
 #include "client/add_ons_watch.h"
 #include "client/event_recorder.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
+#include "network/ingress/password_secrets.h"
 #include "network/ingress/reverse_proxy.h"
 #include "network/ingress/route_builder.h"
 #include "network/ingress/tls_secrets.h"
@@ -70,7 +71,8 @@ class IngressController::Reconciler {
         services_(client, loop, api::ResourceOf<corev1::Service>()),
         slices_(client, loop, api::ResourceOf<discoveryv1::EndpointSlice>()),
         secrets_(client, loop, [this] { Schedule(); }),
-        proxy_(loop) {
+        passwords_(client, loop, [this] { Schedule(); }),
+        proxy_(loop, node_.state_dir, logger_) {
     classes_.AddHandler([this](const api::ObjectPtr&, const api::ObjectPtr&) { Schedule(); });
     WatchBackends(&services_, client::Informer::KeyOf);
     WatchBackends(&slices_, ServiceKeyOfSlice);
@@ -138,7 +140,7 @@ class IngressController::Reconciler {
   }
 
   bool AwaitsSecrets() {
-    if (secrets_.synced()) {
+    if (secrets_.synced() && passwords_.synced()) {
       secret_deadline_.reset();
       return false;
     }
@@ -152,13 +154,17 @@ class IngressController::Reconciler {
     if (!ingresses_->synced() || !classes_.synced() || !add_ons_->add_ons()) return;
     served_ = ServedIngresses();
     secrets_.Follow(served_);
+    passwords_.Follow(served_);
     if (!served_.empty() && !std::exchange(watches_backends_, true)) {
       services_.Start();
       slices_.Start();
     }
     if (!services_.synced() || !slices_.synced() || AwaitsSecrets()) return;
-    BuiltRoutes built =
-        BuildRoutes(served_, services_.objects(), slices_.objects(), secrets_.certificates());
+    const api::AddOns& options = *add_ons_->add_ons();
+    BuiltRoutes built = BuildRoutes(
+        served_, {services_.objects(), slices_.objects(), secrets_.certificates(),
+                  passwords_.Secrets(), node_.cluster_domain, options.ingress_exclusive_hosts});
+    built.table->trusted_proxies = options.ingress_trusted_proxies;
     // A deleted class is created again at once, and the ports stay until then.
     if (auto found = classes_.Get(absl::StrCat("/", api::kBuiltInIngressClass))) {
       listen_ = ReadListenSettings(found);
@@ -231,6 +237,7 @@ class IngressController::Reconciler {
   client::Informer services_;
   client::Informer slices_;
   TlsSecrets secrets_;
+  PasswordSecrets passwords_;
   ReverseProxy proxy_;
   bool watches_backends_ = false;
   std::vector<api::ObjectPtr> served_;

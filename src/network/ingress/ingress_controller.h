@@ -17,7 +17,9 @@ namespace skiff::network::ingress {
 // The machine's first node.
 struct IngressNode {
   std::string name;
-  std::string address;  // Its InternalIP.
+  std::string address;    // Its InternalIP.
+  std::string state_dir;  // Holds large request bodies, in files without names.
+  std::string cluster_domain;
 };
 
 class IngressController {

@@ -49,6 +49,7 @@ class ProxyConnection : public http::SocketUser,
   void CheckDeadline(uint64_t now_ms);
   void Stop() override { Close(); }
   const Destination& destination() const { return destination_; }
+  bool connecting() const { return connecting_ != nullptr; }
 
  protected:
   virtual void OnInput(absl::string_view bytes) = 0;

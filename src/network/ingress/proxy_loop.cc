@@ -1,7 +1,5 @@
 #include "network/ingress/proxy_loop.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -17,15 +15,13 @@ namespace {
 // What all loops together buffer for clients, and again for endpoints.
 constexpr size_t kProxyHeldBytes = 256 << 20;
 constexpr size_t kMaxIdlePerEndpoint = 256;
+constexpr size_t kRequestBurst = 128;  // One HTTP/2 client may start so many at once.
 // Deadlines are checked in one pass, so that a request costs no timer.
 constexpr absl::Duration kDeadlinePeriod = absl::Milliseconds(250);
+constexpr uint64_t kProxyWarningMs = 60'000;
 
 // The API server may take half of the process's files. Clients and endpoints get a fifth each.
-size_t ConnectionsPerLoop(size_t loops) {
-  rlimit files{};
-  getrlimit(RLIMIT_NOFILE, &files);
-  return std::max<size_t>(files.rlim_cur / 5 / loops, 8);
-}
+size_t ConnectionsPerLoop(size_t loops) { return ShareOfOpenFiles(5 * loops); }
 
 }  // namespace
 
@@ -36,8 +32,12 @@ TlsOptions ProxyTlsOptions(TlsIdentity identity) {
           .protocols = {"h2", "http/1.1"}};
 }
 
-ProxyLoop::ProxyLoop(size_t loops, const TlsIdentity& fallback)
-    : clients_(&executor_, ConnectionsPerLoop(loops), kProxyHeldBytes / loops),
+ProxyLoop::ProxyLoop(size_t loops, const TlsIdentity& fallback, ProxyShared* shared)
+    : shared_(shared),
+      most_accepted_(ShareOfOpenFiles(16 * loops)),
+      most_connecting_(
+          std::max(most_accepted_, std::min(ConnectionsPerLoop(loops), kRequestBurst))),
+      clients_(&executor_, ConnectionsPerLoop(loops), kProxyHeldBytes / loops),
       endpoints_(&executor_, ConnectionsPerLoop(loops), kProxyHeldBytes / loops) {
   TlsOptions options = ProxyTlsOptions(fallback);
   options.select_context = [this](absl::string_view name) {
@@ -60,7 +60,9 @@ ProxyLoop::~ProxyLoop() {
     while (!relays_.empty()) relays_.front().Finish();
     for (const auto& socket : handshakes_) socket->Close();
     for (const auto& [connection, owner] : connections_) connection->Stop();
+    passwords_.Stop();
   });
+  auth_client_.Stop();
   executor_.Stop();
 }
 
@@ -69,9 +71,22 @@ void ProxyLoop::SetRoutes(std::shared_ptr<const RouteTable> routes) {
 }
 
 void ProxyLoop::Accept(UniqueFd connection, bool tls) {
+  ++accepted_;
   executor_.Post([this, tls, connection = std::move(connection)]() mutable {
+    --accepted_;
     AcceptOnLoop(std::move(connection), tls);
   });
+  // While the caller waits for a busy loop, further clients stay in the kernel's queue, where they
+  // take no descriptor.
+  if (accepted_ >= most_accepted_) RunOnLoop(&executor_, [] {});
+}
+
+void ProxyLoop::Warn(const std::string& subject, absl::string_view message) {
+  uint64_t& next_ms = next_warning_ms_[subject];
+  if (now_ms() < next_ms) return;
+  next_ms = now_ms() + kProxyWarningMs;
+  shared_->logger.Warning("Ingress %s: %s", subject, message);
+  absl::erase_if(next_warning_ms_, [&](const auto& entry) { return entry.second <= now_ms(); });
 }
 
 void ProxyLoop::AcceptOnLoop(UniqueFd connection, bool tls) {
@@ -125,9 +140,25 @@ Stream* ProxyLoop::Open(const Destination& destination, bool reuse, uint32_t con
   ProxyConnection* const connection =
       http2 ? Add(std::make_shared<Http2Session>(this, /*to_client=*/false))
             : Add(std::make_shared<Http1Connection>(this));
+  LimitConnecting();
+  connecting_.push_back(connection->weak_from_this());
   connection->Connect(destination, connect_ms);
   if (http2) pools_[destination.key()].push_back(connection);
   return connection->Open(request, handler);
+}
+
+// The oldest attempts give way, because they are those to an endpoint that does not answer.
+void ProxyLoop::LimitConnecting() {
+  if (connecting_.size() < most_connecting_) return;
+  std::erase_if(connecting_, [](const std::weak_ptr<ProxyConnection>& weak) {
+    const std::shared_ptr<ProxyConnection> connection = weak.lock();
+    return connection == nullptr || !connection->connecting();
+  });
+  if (connecting_.size() < most_connecting_) return;
+  Warn("proxy",
+       "too many connections to endpoints are being made; giving up the oldest. Check "
+       "that the endpoints answer, or raise the limit of open files (ulimit -n)");
+  connecting_.front().lock()->Stop();
 }
 
 // As in ingress-nginx, the certificate of an endpoint is not verified: it is known by its address.
@@ -178,6 +209,7 @@ void ProxyLoop::CheckDeadlines() {
   const uint64_t now = now_ms();
   for (auto relay = relays_.begin(); relay != relays_.end();) (relay++)->CheckDeadline(now);
   for (const auto& [connection, owner] : connections_) connection->CheckDeadline(now);
+  std::erase_if(connecting_, [](const auto& weak) { return weak.expired(); });
   checking_deadlines_ = !connections_.empty();
   if (checking_deadlines_) executor_.PostAfter(kDeadlinePeriod, [this] { CheckDeadlines(); });
 }

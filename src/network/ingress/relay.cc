@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "network/ingress/proxy_loop.h"
+#include "network/ingress/request_routing.h"
 
 namespace skiff::network::ingress {
 namespace {
@@ -27,69 +28,155 @@ bool IsIdempotentMethod(absl::string_view method) {
 
 }  // namespace
 
-void Relay::Start(const Peer& peer, const Head& request) {
-  head_request_ = request.method == "HEAD";
-  const Routing routing = RouteRequest(loop_->routes(), peer, request);
-  if (routing.route == nullptr) return Respond(routing.status, routing.text, routing.location);
-  backend_ = routing.route->backend;
-  limits_ = routing.route->policy->limits;
-  if (backend_->endpoints.size() > 1)
-    turn_ = backend_->next.fetch_add(1, std::memory_order_relaxed);
-  request_.Assign(request, peer, routing.target);
-  request_ended_ = !request.has_body;
-  if (request.expects_continue && request.has_body) client_->SendResponse({.status = 100});
-  SendRequest();
+void Relay::Start(const Peer& peer, const Head& head) {
+  head_request_ = head.method == "HEAD";
+  const Client client = IdentifyClient(loop_->routes().trusted_proxies, peer, head);
+  std::string host;
+  const Request request{head, client, HostOfAuthority(head.authority, &host)};
+  const Routing routing = RouteRequest(loop_->routes(), request);
+  if (routing.route != nullptr) editor_.Prepare(*routing.route->policy, request);
+  if (routing.status != 0) {
+    editor_.Add("Location", routing.location);
+    return Respond(routing.status, routing.text);
+  }
+  policy_ = routing.route->policy;
+  progress_ms_ = loop_->now_ms();
+  if (policy_->rates.any()) {
+    auto slot = loop_->limiter()->Admit(*policy_, client.ip, progress_ms_);
+    if (!slot) return Respond(503, "this address has sent too many requests");
+    rate_slot_ = *std::move(slot);
+  }
+  endpoints_.Choose(*routing.route, request, &loop_->executor()->rng());
+  request_.Assign(request, routing.target);
+  request_.ApplyPolicy(*policy_, request);
+  request_ended_ = !head.has_body;
+  expects_continue_ = head.expects_continue && head.has_body;
+  if (policy_->buffers_requests && head.has_body && !request_.head().length &&
+      !endpoints_.protocol().http2) {
+    spool_ = loop_->MakeSpool();
+  }
+  if (!routing.needs_authentication) return Proceed();
+  authenticating_ = true;
+  PauseRequest(head.has_body);
+  authentication_ = std::make_shared<Authentication>(loop_, policy_, request);
+  authentication_->Start([this](AuthVerdict verdict) { OnVerdict(std::move(verdict)); });
+}
+
+void Relay::OnVerdict(AuthVerdict verdict) {
+  authenticating_ = false;
+  for (auto& [name, value] : verdict.to_client) editor_.Add(std::move(name), std::move(value));
+  for (std::string& cookie : verdict.cookies) {
+    editor_.Add("Set-Cookie", std::move(cookie), !policy_->external_auth->always_set_cookie);
+  }
+  if (verdict.status != 0) return Respond(verdict.status, verdict.text);
+  for (auto& [name, value] : verdict.to_backend) request_.Add(std::move(name), std::move(value));
+  Proceed();
+}
+
+void Relay::Proceed() {
+  if (endpoints_.empty()) return Respond(503, "the Service has no ready endpoint");
+  if (expects_continue_) client_->SendResponse({.status = 100});
+  spool_ == nullptr || request_ended_ ? SendRequest() : PauseRequest(false);
 }
 
 void Relay::SendRequest() {
-  const Destination destination{backend_->endpoints[turn_++ % backend_->endpoints.size()],
-                                backend_->protocol};
+  // Trailers need chunks, and a client that sends them has a back end that reads chunks.
+  if (spool_ != nullptr && trailers_.empty()) request_.SetLength(spool_->size());
   progress_ms_ = loop_->now_ms();
   // The other kept-alive connections of an endpoint that has closed one may be closed too.
   const bool reuse = attempts_++ == 0;
-  endpoint_ = loop_->Open(destination, reuse, limits_.connect_ms, request_.head(), &endpoint_side_);
+  endpoint_ = loop_->Open({endpoints_.Next(), endpoints_.protocol()}, reuse,
+                          policy_->limits.connect_ms, request_.head(), &endpoint_side_);
   if (endpoint_ == nullptr) return Respond(502, "cannot connect to the Service");
+  spool_sent_bytes_ = 0;
+  sent_end_ = !request_.head().has_body;
   if (!unsent_body_.empty()) endpoint_->SendData(unsent_body_);
-  if (request_ended_ && request_.head().has_body) endpoint_->SendEnd({});
+  SendMore();
+}
+
+// Sends what is ready, as far as the endpoint takes it.
+void Relay::SendMore() {
+  while (spool_ != nullptr && spool_sent_bytes_ < spool_->size()) {
+    if (endpoint_->congested()) return PauseRequest(true);
+    const absl::StatusOr<std::string> part = spool_->Read(spool_sent_bytes_);
+    if (!part.ok()) return FailSpool(part.status());
+    progress_ms_ = loop_->now_ms();
+    spool_sent_bytes_ += part->size();
+    endpoint_->SendData(*part);
+  }
+  if (request_ended_) SendRequestEnd();
   PauseRequest(endpoint_->congested());
+}
+
+void Relay::SendRequestEnd() {
+  if (std::exchange(sent_end_, true)) return;
+  Fields trailers;
+  for (const auto& [name, value] : trailers_) trailers.push_back({name, value});
+  endpoint_->SendEnd(trailers);
 }
 
 void Relay::OnRequestData(absl::string_view data) {
   progress_ms_ = loop_->now_ms();
   body_bytes_ += data.size();
-  if (!tunnel_ && limits_.body_bytes != 0 && body_bytes_ > limits_.body_bytes) {
+  if (!tunnel_ && policy_->limits.body_bytes != 0 && body_bytes_ > policy_->limits.body_bytes) {
     return Respond(413, "the request body is too large");
   }
-  if (!endpoint_->connected()) {
+  if (spool_ != nullptr) {
+    if (const absl::Status status = spool_->Append(data); !status.ok()) FailSpool(status);
+    return;
+  }
+  if (endpoint_ == nullptr || !endpoint_->connected()) {
     if (unsent_body_total + data.size() > kMaxUnsentBodyBytes) {
       return Respond(503, "too many request bodies are waiting for a connection");
     }
     unsent_body_total += data.size();
     unsent_body_.append(data.data(), data.size());
   }
+  if (endpoint_ == nullptr) return;
   endpoint_->SendData(data);
   if (endpoint_->congested()) PauseRequest(true);
 }
 
-void Relay::OnRequestEnd() {
+void Relay::OnRequestEnd(const Fields& trailers) {
   progress_ms_ = loop_->now_ms();
   request_ended_ = true;
-  endpoint_->SendEnd({});
+  for (const Field& field : trailers) {
+    if (!IsReservedField(*policy_, field.name)) trailers_.emplace_back(field.name, field.value);
+  }
+  if (authenticating_) return;
+  spool_ != nullptr ? SendRequest() : SendRequestEnd();
 }
 
 void Relay::OnResponse(const Head& head) {
+  if (head.status < 200 && head.status != 101) {
+    // These have no back pressure, and a client can do without them.
+    if (!client_->congested()) {
+      client_->SendResponse({.status = head.status, .reason = head.reason, .fields = head.fields});
+    }
+    return;
+  }
   progress_ms_ = loop_->now_ms();
   responded_ = true;
   tunnel_ = head.status == 101;
-  backend_.reset();
+  if (tunnel_) request_ended_ = sent_end_ = false;
   DropUnsentBody(&unsent_body_);
-  if (head.has_body && (head_request_ || head.status == 204 || head.status == 304)) {
-    // An HTTP/2 endpoint may end such a response with an empty frame.
-    Head whole = head;
-    whole.has_body = false;
-    client_->SendResponse(whole);
-    return Finish();
+  if (std::string cookie = endpoints_.NewCookie(); !cookie.empty()) {
+    editor_.Add("Set-Cookie", std::move(cookie));
   }
+  if (editor_.empty() && !endpoints_.protocol().http2) return SendFinalResponse(head);
+  Head edited = head;
+  editor_.Apply(&edited);
+  // An HTTP/2 endpoint may end a response that has no body with an empty frame.
+  if (head_request_ || head.status == 204 || head.status == 304) edited.has_body = tunnel_;
+  // It may also send both a length and trailers. In HTTP/1.1, trailers need chunks.
+  if (edited.has_body && endpoints_.protocol().http2 &&
+      (request_.head().accepts_trailers || !FieldValue(head.fields, "trailer").empty())) {
+    edited.length.reset();
+  }
+  SendFinalResponse(edited);
+}
+
+void Relay::SendFinalResponse(const Head& head) {
   client_->SendResponse(head);
   if (!head.has_body) Finish();
 }
@@ -126,7 +213,7 @@ void Relay::OnEndpointFailure(Failure failure) {
   const bool may_repeat =
       failure == Failure::kNotConnected ||
       (failure == Failure::kClosed && IsIdempotentMethod(request_.head().method));
-  if (may_repeat && !responded_ && body_bytes_ == unsent_body_.size() &&
+  if (may_repeat && !responded_ && (spool_ != nullptr || body_bytes_ == unsent_body_.size()) &&
       attempts_ < kMaxRelayAttempts) {
     return SendRequest();
   }
@@ -136,26 +223,37 @@ void Relay::OnEndpointFailure(Failure failure) {
 }
 
 void Relay::CheckDeadline(uint64_t now_ms) {
-  if (!endpoint_->connected()) {
-    progress_ms_ = now_ms;  // The connection has a deadline of its own.
+  if (authenticating_ || (endpoint_ != nullptr && !endpoint_->connected())) {
+    progress_ms_ = now_ms;  // Each has a deadline of its own.
     return;
   }
   const uint64_t silent_ms = now_ms - progress_ms_;
   // A stream of unknown length, such as a gRPC call, may rest for as long as a response may.
-  const bool awaits_body = !request_ended_ && !request_paused_ && request_.head().length;
+  const bool awaits_body = !request_ended_ && !request_paused_ && !tunnel_ &&
+                           (request_.head().length || spool_ != nullptr);
+  const RouteLimits& limits = policy_->limits;
   if (response_paused_ || awaits_body) {
     if (silent_ms >= kClientStallMs) Respond(408, "the request body did not arrive in time");
-  } else if (silent_ms >= (request_paused_ ? limits_.send_ms : limits_.read_ms)) {
+  } else if (silent_ms >= (request_paused_ ? limits.send_ms : limits.read_ms)) {
     Respond(504, "the Service did not respond in time");
   }
 }
 
-void Relay::Respond(int status, absl::string_view text, absl::string_view location) {
+void Relay::FailSpool(const absl::Status& status) {
+  loop_->Warn(policy_->ingress, absl::StrCat("cannot buffer a request body: ", status.message()));
+  Respond(503, "the request body cannot be buffered now; see the node's log");
+}
+
+void Relay::Respond(int status, absl::string_view text) {
   if (std::exchange(responded_, true)) return Finish();
   const std::string body = absl::StrCat(text, "\n");
-  Head head{.status = status, .length = body.size(), .has_body = !head_request_};
-  head.fields.push_back({"Content-Type", "text/plain; charset=utf-8"});
-  if (!location.empty()) head.fields.push_back({"Location", location});
+  Head head{.status = status};
+  if (status != 204) {
+    head.length = body.size();
+    head.has_body = !head_request_;
+    head.fields.push_back({"Content-Type", "text/plain; charset=utf-8"});
+  }
+  editor_.Apply(&head);
   client_->SendResponse(head);
   if (head.has_body) {
     client_->SendData(body);
@@ -165,6 +263,8 @@ void Relay::Respond(int status, absl::string_view text, absl::string_view locati
 }
 
 void Relay::Finish() {
+  if (authentication_ != nullptr) authentication_->Cancel();
+  rate_slot_.reset();
   DropUnsentBody(&unsent_body_);
   if (endpoint_ != nullptr) std::exchange(endpoint_, nullptr)->Release();
   std::exchange(client_, nullptr)->Release();

@@ -13,6 +13,8 @@
 #include "absl/strings/strip.h"
 #include "base/percent_encode.h"
 #include "http/parser.h"
+#include "network/ingress/forwarded_head.h"
+#include "network/ingress/response_editor.h"
 
 namespace skiff::network::ingress {
 namespace {
@@ -20,17 +22,6 @@ namespace {
 constexpr char kPlainInPath[] = "/-._~!$&'()*+,;=:@";
 constexpr char kPlainInQuery[] = "/-._~:@";
 constexpr int kRewriteGroups = 10;
-
-struct Authority {
-  absl::string_view host;
-  absl::string_view port;
-};
-
-Authority SplitAuthority(absl::string_view text) {
-  const size_t colon = text.rfind(':');
-  if (colon == absl::string_view::npos || text.back() == ']') return {text, {}};
-  return {text.substr(0, colon), text.substr(colon + 1)};
-}
 
 // The authority goes into Host, X-Forwarded-Host and Location.
 bool IsValidAuthority(const Authority& authority) {
@@ -60,6 +51,10 @@ bool IsNormalPath(absl::string_view path) {
   return true;
 }
 
+bool IsAbsoluteUrl(absl::string_view text) {
+  return absl::StartsWith(text, "http://") || absl::StartsWith(text, "https://");
+}
+
 // The groups are parts of the decoded path, so they are encoded again.
 std::string RewriteTarget(const Route& route, absl::string_view path, absl::string_view query) {
   re2::StringPiece groups[kRewriteGroups];
@@ -80,7 +75,7 @@ std::string RewriteTarget(const Route& route, absl::string_view path, absl::stri
       target.push_back(pattern[i]);
     }
   }
-  if (!absl::StartsWith(target, "/")) target.insert(0, "/");
+  if (!absl::StartsWith(target, "/") && !IsAbsoluteUrl(pattern)) target.insert(0, "/");
   if (in_query && !query.empty()) return absl::StrCat(target, "&", query.substr(1));
   return absl::StrCat(target, query);
 }
@@ -95,58 +90,66 @@ Routing LocalResponse(int status, absl::string_view text) {
   return {.status = status, .text = text};
 }
 
-// Returns the response of the proxy if the route's policy does not let the request pass.
-std::optional<Routing> ApplyPolicy(const RouteTable& table, const RoutePolicy& policy,
-                                   const Peer& peer, absl::string_view host, const Head& request) {
-  if (policy.closed)
+Routing LocalRedirect(int status, std::string location) {
+  return {
+      .status = status, .text = "the resource is at another URL", .location = std::move(location)};
+}
+
+bool NeedsHttps(const RouteTable& table, const RoutePolicy& policy, const Request& request) {
+  const absl::string_view target = request.head.target;
+  // An ACME HTTP-01 challenge comes before there is a certificate.
+  return !request.client.https && !request.host.empty() &&
+         (policy.redirect_always ||
+          (policy.redirect_with_certificate && table.HasTls(request.host))) &&
+         !(absl::StartsWith(target, kAcmeChallengePath) &&
+           IsNormalPath(target.substr(kAcmeChallengePath.size() - 1)));
+}
+
+// Returns a status if the route's policy does not let the request pass.
+Routing ApplyPolicy(const RouteTable& table, const RoutePolicy& policy, const Request& request) {
+  const Head& head = request.head;
+  const Client& client = request.client;
+  if (policy.closed) {
     return LocalResponse(503, "this route is not served; see its Ingress's events");
-  if (!policy.Admits(peer.ip)) return LocalResponse(403, "this address is not allowed");
-  if (!peer.tls && !host.empty() &&
-      (policy.redirect_always || (policy.redirect_with_certificate && table.HasTls(host))) &&
-      // An ACME HTTP-01 challenge comes before there is a certificate.
-      !(absl::StartsWith(request.target, "/.well-known/acme-challenge/") &&
-        IsNormalPath(request.target.substr(sizeof "/.well-known/acme-challenge" - 1)))) {
-    Routing redirect = LocalResponse(308, "use HTTPS");
-    const std::string port = table.https_port == 443 ? "" : absl::StrCat(":", table.https_port);
-    redirect.location = absl::StrCat("https://", host, port, request.target);
-    return redirect;
   }
-  if (policy.limits.body_bytes != 0 && request.length > policy.limits.body_bytes) {
+  const bool listed =
+      policy.allowed_sources && AnyRangeContains(*policy.allowed_sources, client.ip);
+  const bool may_log_in = policy.satisfy_any && policy.authenticates();
+  if (AnyRangeContains(policy.denied_sources, client.ip) ||
+      (policy.allowed_sources && !listed && !may_log_in)) {
+    return LocalResponse(403, "this address is not allowed");
+  }
+  if (NeedsHttps(table, policy, request)) {
+    // A load balancer in front has ports of its own.
+    const bool usual_port = table.https_port == 443 || client.behind_proxy;
+    const std::string port = usual_port ? "" : absl::StrCat(":", table.https_port);
+    return LocalRedirect(308, absl::StrCat("https://", request.host, port, head.target));
+  }
+  if (policy.cors && head.method == "OPTIONS" && !AllowedOrigin(*policy.cors, head).empty()) {
+    return LocalResponse(204, "");
+  }
+  if (policy.redirect) {
+    return LocalRedirect(policy.redirect->status, policy.redirect->location.Expand(request));
+  }
+  if (policy.limits.body_bytes != 0 && head.length > policy.limits.body_bytes) {
     return LocalResponse(413, "the request body is too large");
   }
-  return std::nullopt;
-}
-
-// Fields that a back end would take for the proxy's word. CGI reads '_' as '-', and Proxy as
-// HTTP_PROXY.
-bool IsProxyField(absl::string_view name) {
-  const char first = absl::ascii_tolower(name[0]);
-  if (first != 'x' && first != 'f' && first != 'p') return false;
-  std::string plain = absl::AsciiStrToLower(name);
-  std::replace(plain.begin(), plain.end(), '_', '-');
-  for (const absl::string_view part : {"for", "host", "port", "proto", "scheme", "ssl"}) {
-    if (absl::StartsWith(plain, "x-forwarded-") && plain.substr(12) == part) return true;
-  }
-  return plain == "x-real-ip" || plain == "forwarded" || plain == "proxy";
-}
-
-// Whether the request ends with the fields that ForwardedHead adds, and they name its own sender.
-// That happens on the second lap if an endpoint, such as a hostNetwork pod's, is the proxy's port.
-bool CameFromThisProxy(const Peer& peer, const Fields& fields) {
-  constexpr size_t kAdded = 5;
-  if (fields.size() < kAdded || fields.back().value != peer.address) return false;
-  const Field* const added = &fields[fields.size() - kAdded];
-  return absl::EqualsIgnoreCase(added[0].name, "x-forwarded-for") &&
-         added[0].value == peer.address &&
-         absl::EqualsIgnoreCase(added[2].name, "x-forwarded-port") &&
-         absl::EqualsIgnoreCase(fields.back().name, "x-real-ip");
-}
-
-bool IsCookie(const Field& field) {
-  return field.name.size() == 6 && absl::EqualsIgnoreCase(field.name, "cookie");
+  return {.needs_authentication = policy.authenticates() && !(policy.satisfy_any && listed)};
 }
 
 }  // namespace
+
+Authority SplitAuthority(absl::string_view text) {
+  const size_t colon = text.rfind(':');
+  if (colon == absl::string_view::npos || text.back() == ']') return {text, {}};
+  return {text.substr(0, colon), text.substr(colon + 1)};
+}
+
+absl::string_view HostOfAuthority(absl::string_view authority, std::string* storage) {
+  const absl::string_view host = absl::StripSuffix(SplitAuthority(authority).host, ".");
+  if (std::none_of(host.begin(), host.end(), absl::ascii_isupper)) return host;
+  return *storage = absl::AsciiStrToLower(host);
+}
 
 std::optional<std::string> NormalizePath(absl::string_view path, bool* had_dot_segments) {
   std::string decoded;
@@ -166,22 +169,20 @@ std::optional<std::string> NormalizePath(absl::string_view path, bool* had_dot_s
                       is_directory && !segments.empty() ? "/" : "");
 }
 
-Routing RouteRequest(const RouteTable& table, const Peer& peer, const Head& request) {
-  const Authority authority = SplitAuthority(request.authority);
-  if (!IsValidAuthority(authority)) return LocalResponse(400, "the host is malformed");
-  if (!IsValidTarget(request.target) || request.method == "CONNECT") {
+Routing RouteRequest(const RouteTable& table, const Request& request) {
+  const Head& head = request.head;
+  if (!IsValidAuthority(SplitAuthority(head.authority)) ||
+      !IsValidAuthority(SplitAuthority(request.client.forwarded_host))) {
+    return LocalResponse(400, "the host is malformed");
+  }
+  if (!IsValidTarget(head.target) || head.method == "CONNECT") {
     return LocalResponse(400, "the request target is malformed");
   }
-  if (CameFromThisProxy(peer, request.fields)) {
+  if (CameFromThisProxy(request)) {
     return LocalResponse(508, "an endpoint of the Service is the Ingress proxy itself");
   }
-  absl::string_view host = absl::StripSuffix(authority.host, ".");
-  std::string lower_case;
-  if (std::any_of(host.begin(), host.end(), absl::ascii_isupper)) {
-    host = lower_case = absl::AsciiStrToLower(host);
-  }
-  absl::string_view path = request.target.substr(0, request.target.find('?'));
-  const absl::string_view query = request.target.substr(path.size());
+  absl::string_view path = head.target.substr(0, head.target.find('?'));
+  const absl::string_view query = head.target.substr(path.size());
   std::optional<std::string> normalized;
   bool dots = false;
   if (!IsNormalPath(path)) {
@@ -190,73 +191,20 @@ Routing RouteRequest(const RouteTable& table, const Peer& peer, const Head& requ
     path = *normalized;
   }
 
-  const Route* const route = table.Find(host, path);
+  const Route* const route = table.Find(request.host, path);
   if (route == nullptr) return LocalResponse(404, "no Ingress has a rule for this host and path");
-  if (auto response = ApplyPolicy(table, *route->policy, peer, host, request)) return *response;
-  if (route->backend->endpoints.empty()) {
-    return LocalResponse(503, "the Service has no ready endpoint");
-  }
-  Routing routing{.route = route};
+  Routing routing = ApplyPolicy(table, *route->policy, request);
+  routing.route = route;
+  if (routing.status != 0) return routing;
   if (!route->policy->rewrite_target.empty()) {
     routing.target = RewriteTarget(*route, path, query);
+    if (IsAbsoluteUrl(routing.target)) return LocalRedirect(302, routing.target);
     if (LeavesItsDirectory(routing.target)) return LocalResponse(400, "the path is malformed");
   } else if (dots) {
     // The back end must not resolve the segments in another way than the route was chosen.
     routing.target = absl::StrCat(PercentEncode(path, kPlainInPath), query);
   }
   return routing;
-}
-
-absl::string_view ForwardedHead::Keep(absl::string_view text) {
-  char* const start = text_.data() + used_;
-  std::copy(text.begin(), text.end(), start);
-  used_ += text.size();
-  return {start, text.size()};
-}
-
-// HTTP/2 splits the Cookie field, and HTTP/1.1 needs it whole (RFC 9113, 8.2.3).
-void ForwardedHead::JoinCookies(const Fields& fields) {
-  const size_t start = used_;
-  for (const Field& field : fields) {
-    if (!IsCookie(field)) continue;
-    if (used_ != start) Keep("; ");
-    Keep(field.value);
-  }
-  if (used_ != start) head_.fields.push_back({"Cookie", {text_.data() + start, used_ - start}});
-}
-
-void ForwardedHead::Assign(const Head& request, const Peer& peer, absl::string_view target) {
-  if (target.empty()) target = request.target;
-  size_t size = request.method.size() + target.size() + request.authority.size() +
-                request.upgrade.size() + peer.address.size();
-  for (const Field& field : request.fields) size += field.name.size() + field.value.size();
-  text_.resize(size);
-  head_.method = Keep(request.method);
-  head_.target = Keep(target);
-  head_.authority = Keep(request.authority);
-  head_.length = request.length;
-  // Some servers require a length with POST, PUT and PATCH, and HTTP/2 clients send none.
-  if (!request.has_body && absl::StartsWith(request.method, "P")) head_.length = 0;
-  head_.has_body = request.has_body;
-  head_.accepts_trailers = request.accepts_trailers;
-  // After an upgrade to h2c, the client's requests would reach the back end without being routed.
-  if (!request.has_body && !request.upgrade.empty() &&
-      !absl::StrContains(absl::AsciiStrToLower(request.upgrade), "h2")) {
-    head_.upgrade = Keep(request.upgrade);
-  }
-  for (const Field& field : request.fields) {
-    if (IsCookie(field) || IsProxyField(field.name)) continue;
-    head_.fields.push_back({Keep(field.name), Keep(field.value)});
-  }
-  JoinCookies(request.fields);
-  const absl::string_view address = Keep(peer.address);
-  absl::string_view port = SplitAuthority(head_.authority).port;
-  if (port.empty()) port = peer.tls ? "443" : "80";
-  head_.fields.insert(head_.fields.end(), {{"X-Forwarded-For", address},
-                                           {"X-Forwarded-Host", head_.authority},
-                                           {"X-Forwarded-Port", port},
-                                           {"X-Forwarded-Proto", peer.tls ? "https" : "http"},
-                                           {"X-Real-IP", address}});
 }
 
 }  // namespace skiff::network::ingress

@@ -33,7 +33,11 @@ std::string HolderOfIngressPort(uint16_t port) {
 
 }  // namespace
 
-ReverseProxy::ReverseProxy(UvExecutor* loop) : loop_(loop) {}
+ReverseProxy::ReverseProxy(UvExecutor* loop, std::string spool_directory, Logger logger)
+    : loop_(loop), shared_(std::make_unique<ProxyShared>()) {
+  shared_->spool_directory = std::move(spool_directory);
+  shared_->logger = std::move(logger);
+}
 
 ReverseProxy::~ReverseProxy() = default;
 
@@ -53,7 +57,8 @@ absl::Status ReverseProxy::StartLoops() {
     if (absl::Status spare = CheckEventLoopCanStart(); !spare.ok()) {
       return loops_.empty() ? spare : absl::OkStatus();
     }
-    loops_.emplace_back(std::make_unique<ProxyLoop>(count, fallback))->SetRoutes(routes_);
+    loops_.emplace_back(std::make_unique<ProxyLoop>(count, fallback, shared_.get()))
+        ->SetRoutes(routes_);
   }
   return absl::OkStatus();
 }

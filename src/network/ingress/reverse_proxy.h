@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/log.h"
 #include "base/uv_executor.h"
 #include "http/listener.h"
 #include "network/ingress/route_table.h"
@@ -15,10 +16,12 @@
 namespace skiff::network::ingress {
 
 class ProxyLoop;
+struct ProxyShared;
 
 class ReverseProxy {
  public:
-  explicit ReverseProxy(UvExecutor* loop);
+  // Large request bodies are kept in `spool_directory`.
+  ReverseProxy(UvExecutor* loop, std::string spool_directory, Logger logger);
   // Closes the ports and all connections.
   ~ReverseProxy();
 
@@ -37,6 +40,7 @@ class ReverseProxy {
   absl::Status StartLoops();
 
   UvExecutor* const loop_;
+  const std::unique_ptr<ProxyShared> shared_;
   std::shared_ptr<const RouteTable> routes_;
   std::vector<std::unique_ptr<ProxyLoop>> loops_;
   size_t accepted_ = 0;

@@ -1,4 +1,4 @@
-// Turns Ingresses, Services and EndpointSlices into a route table.
+// Turns Ingresses, Services, EndpointSlices and Secrets into a route table.
 //
 // Threads: any; pure.
 #pragma once
@@ -11,12 +11,22 @@
 
 #include "absl/status/statusor.h"
 #include "network/ingress/annotations.h"
+#include "network/ingress/route_table.h"
 
 namespace skiff::network::ingress {
 
 // The keys of all maps are "NAMESPACE/NAME".
 using ObjectsByKey = std::map<std::string, api::ObjectPtr>;
 using Certificates = std::map<std::string, absl::StatusOr<std::shared_ptr<const TlsContext>>>;
+
+struct RouteInputs {
+  const ObjectsByKey& services;
+  const ObjectsByKey& slices;
+  const Certificates& certificates;  // A Secret that it lacks is not known yet.
+  ObjectsByKey password_secrets;
+  std::string cluster_domain;
+  bool exclusive_hosts = false;
+};
 
 struct BuiltRoutes {
   std::shared_ptr<RouteTable> table = std::make_shared<RouteTable>();
@@ -25,9 +35,7 @@ struct BuiltRoutes {
 };
 
 // `ingresses` are those that are served. Where two have the same rule, the older one wins.
-// `certificates` has the result of loading each Secret; one that it lacks is not known yet.
-BuiltRoutes BuildRoutes(std::vector<api::ObjectPtr> ingresses, const ObjectsByKey& services,
-                        const ObjectsByKey& slices, const Certificates& certificates);
+BuiltRoutes BuildRoutes(std::vector<api::ObjectPtr> ingresses, const RouteInputs& inputs);
 
 // Returns the key of the Service to which an EndpointSlice belongs.
 std::string ServiceKeyOfSlice(const api::Object& slice);

@@ -2,26 +2,10 @@
 
 #include <re2/re2.h>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
+#include "api/ingress_hosts.h"
 
 namespace skiff::network::ingress {
-namespace {
-
-// Returns "*.example.com" for "www.example.com", and a key that no table has for a single label.
-std::string WildcardFor(absl::string_view host) {
-  const size_t dot = host.find('.');
-  return dot == 0 || dot == absl::string_view::npos ? "*" : absl::StrCat("*", host.substr(dot));
-}
-
-}  // namespace
-
-bool RoutePolicy::Admits(uint32_t source) const {
-  const auto has_source = [source](const Subnet& range) { return range.Contains(source); };
-  return absl::c_none_of(denied_sources, has_source) &&
-         (!allowed_sources || absl::c_any_of(*allowed_sources, has_source));
-}
 
 bool Route::Matches(absl::string_view decoded_path) const {
   if (match == Match::kExact) return decoded_path == path;
@@ -35,32 +19,54 @@ bool Route::Matches(absl::string_view decoded_path) const {
                       re2::RE2::ANCHOR_START, nullptr, 0);
 }
 
-const Route* RouteTable::Find(absl::string_view host, absl::string_view decoded_path) const {
-  const auto find_in = [&](absl::string_view key) -> const Route* {
-    const auto found = hosts.find(key);
-    if (found == hosts.end()) return nullptr;
-    for (const Route& route : found->second.routes) {
-      if (route.Matches(decoded_path)) return &route;
-    }
-    const std::optional<Route>& fallback = found->second.fallback;
-    return fallback ? &*fallback : nullptr;
-  };
-  if (const Route* route = find_in(host)) return route;
-  if (const Route* route = find_in(WildcardFor(host))) return route;
-  return find_in("");
+const VirtualHost* RouteTable::HostFor(absl::string_view host) const {
+  auto found = hosts.find(host);
+  if (found == hosts.end()) found = hosts.find(api::WildcardHostFor(host));
+  if (found == hosts.end()) found = hosts.find("");
+  return found == hosts.end() ? nullptr : &found->second;
 }
 
-const TlsContext* RouteTable::CertificateFor(absl::string_view host) const {
-  for (const std::string& key : {std::string(host), WildcardFor(host), std::string()}) {
+const Route* RouteTable::Find(absl::string_view host, absl::string_view decoded_path) const {
+  const VirtualHost* const own = HostFor(host);
+  const auto find_among = [&](const std::vector<Route>& routes) -> const Route* {
+    for (const Route& route : routes) {
+      if (route.Matches(decoded_path) &&
+          (own == nullptr || own->name_spaces.contains(route.name_space))) {
+        return &route;
+      }
+    }
+    return nullptr;
+  };
+  if (const Route* route = own == nullptr ? nullptr : find_among(own->routes)) return route;
+  for (const std::string& key : {api::WildcardHostFor(host), std::string()}) {
+    const auto found = hosts.find(key);
+    if (found == hosts.end() || &found->second == own) continue;
+    if (const Route* route = find_among(found->second.routes)) return route;
+  }
+  return find_among(last_resorts);
+}
+
+const HostCertificate* RouteTable::FindCertificate(absl::string_view host, bool usable) const {
+  if (certificates.empty()) return nullptr;
+  const VirtualHost* const own = HostFor(host);
+  for (const std::string& key : {std::string(host), api::WildcardHostFor(host), std::string()}) {
     const auto found = certificates.find(key);
-    if (found != certificates.end() && found->second != nullptr) return found->second.get();
+    if (found == certificates.end()) continue;
+    for (const HostCertificate& one : found->second) {
+      if (usable && one.context == nullptr) continue;
+      if (own == nullptr || own->name_spaces.contains(one.name_space)) return &one;
+    }
   }
   return nullptr;
 }
 
+const TlsContext* RouteTable::CertificateFor(absl::string_view host) const {
+  const HostCertificate* const found = FindCertificate(host, /*usable=*/true);
+  return found == nullptr ? nullptr : found->context.get();
+}
+
 bool RouteTable::HasTls(absl::string_view host) const {
-  return certificates.contains(host) || certificates.contains(WildcardFor(host)) ||
-         certificates.contains("");
+  return FindCertificate(host, /*usable=*/false) != nullptr;
 }
 
 }  // namespace skiff::network::ingress

@@ -4,10 +4,9 @@
 // Threads: any.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
-#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,51 +14,13 @@
 #include "absl/strings/string_view.h"
 #include "base/ipv4.h"
 #include "base/tls.h"
-
-namespace re2 {
-class RE2;
-}  // namespace re2
+#include "network/ingress/route_policy.h"
 
 namespace skiff::network::ingress {
 
-struct BackendProtocol {
-  bool http2 = false;
-  bool tls = false;
-  auto operator<=>(const BackendProtocol&) const = default;
-};
-
-struct Endpoint {
-  uint32_t address = 0;
-  uint16_t port = 0;
-  auto operator<=>(const Endpoint&) const = default;
-};
-
-struct EndpointGroup {
-  std::vector<Endpoint> endpoints;
-  BackendProtocol protocol;
-  mutable std::atomic<uint32_t> next = 0;  // For round robin.
-};
-
-struct RouteLimits {
-  uint64_t body_bytes = 0;  // 0: no limit.
-  // The last two are the longest pauses, not the time for a whole message.
-  uint32_t connect_ms = 5'000;
-  uint32_t read_ms = 3'600'000;
-  uint32_t send_ms = 3'600'000;
-};
-
-// What all routes of one Ingress have in common.
-struct RoutePolicy {
-  RouteLimits limits;
-  bool closed = false;  // It asks for an access restriction that the proxy cannot apply.
-  bool redirect_with_certificate = false;
-  bool redirect_always = false;
-  std::optional<std::vector<Subnet>> allowed_sources;
-  std::vector<Subnet> denied_sources;
-  std::string rewrite_target;  // Percent-encoded, with $1 to $9. Empty: none.
-
-  bool Admits(uint32_t source) const;
-  bool restricts_access() const { return closed || allowed_sources || !denied_sources.empty(); }
+struct Canary {
+  CanaryRule rule;
+  std::shared_ptr<const EndpointGroup> backend;
 };
 
 struct Route {
@@ -67,28 +28,41 @@ struct Route {
   Match match = Match::kPrefix;
   std::string path;  // Decoded. A prefix has no slash at its end.
   std::shared_ptr<const re2::RE2> regex;
+  std::string name_space;
   std::shared_ptr<const RoutePolicy> policy;
-  std::shared_ptr<const EndpointGroup> backend;
+  std::shared_ptr<const EndpointGroup> backend;  // Null if the policy has a redirect.
+  std::shared_ptr<const Canary> canary;
 
   bool Matches(absl::string_view decoded_path) const;
 };
 
 struct VirtualHost {
-  std::vector<Route> routes;  // The first that matches is taken.
-  std::optional<Route> fallback;
+  // The namespaces that name the host. Only their routes and certificates apply to it.
+  std::set<std::string> name_spaces;
+  std::vector<Route> routes;  // The first that matches is taken; default back ends come last.
+};
+
+struct HostCertificate {
+  std::string name_space;
+  std::shared_ptr<const TlsContext> context;  // Null: there is no usable Secret.
 };
 
 // In both maps a key is a host name, "*.DOMAIN" for any one label, or "" for every other name.
 struct RouteTable {
   absl::flat_hash_map<std::string, VirtualHost> hosts;
-  // Null for a name that has TLS but no usable Secret.
-  absl::flat_hash_map<std::string, std::shared_ptr<const TlsContext>> certificates;
+  std::vector<Route> last_resorts;  // For requests that no route of `hosts` matches.
+  absl::flat_hash_map<std::string, std::vector<HostCertificate>> certificates;
   uint16_t https_port = 443;
+  std::vector<Subnet> trusted_proxies;
 
-  // `host` is in lower case and has no port. Both return null if there is none.
+  // `host` is in lower case and has no port. All return null if there is none.
+  const VirtualHost* HostFor(absl::string_view host) const;
   const Route* Find(absl::string_view host, absl::string_view decoded_path) const;
   const TlsContext* CertificateFor(absl::string_view host) const;
   bool HasTls(absl::string_view host) const;
+
+ private:
+  const HostCertificate* FindCertificate(absl::string_view host, bool usable) const;
 };
 
 }  // namespace skiff::network::ingress

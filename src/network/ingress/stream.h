@@ -6,6 +6,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/string_view.h"
@@ -22,6 +25,7 @@ struct Field {
   absl::string_view value;
 };
 using Fields = absl::InlinedVector<Field, 24>;
+using OwnedFields = std::vector<std::pair<std::string, std::string>>;
 
 // The head of a request or response. It refers to text that is valid only during a call.
 struct Head {
@@ -57,7 +61,7 @@ struct Peer {
 class StreamHandler {
  public:
   virtual ~StreamHandler() = default;
-  virtual void OnResponse(const Head& head) = 0;
+  virtual void OnResponse(const Head& head) = 0;  // Also for informational ones, except 100.
   virtual void OnData(absl::string_view data) = 0;
   virtual void OnEnd(const Fields& trailers) = 0;
   virtual void OnWritable() = 0;                // The stream is not congested any more.
@@ -67,7 +71,8 @@ class StreamHandler {
 class Stream {
  public:
   virtual ~Stream() = default;
-  // Status 100 may precede the final response. After 101 the data is that of the new protocol.
+  // Informational responses may precede the final one. After 101 the data is that of the new
+  // protocol.
   virtual void SendResponse(const Head& head) = 0;
   virtual void SendData(absl::string_view data) = 0;
   virtual void SendEnd(const Fields& trailers) = 0;
