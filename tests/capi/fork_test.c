@@ -42,7 +42,8 @@ TEST(a_child_cannot_use_inherited_handles_and_does_not_disturb_them) {
   if (child == 0) {
     alarm(SOON_MS / 1000);
     CHECK(count_entries("/proc/self/fd") == descriptors + 1); /* The watch's number. */
-    FAILS(SKIFF_CONFLICT, "forked child", skiff_get(cluster, "node", NULL, "node-0", &json, &error));
+    FAILS(SKIFF_CONFLICT, "forked child",
+          skiff_get(cluster, "node", NULL, "node-0", &json, &error));
     FAILS(SKIFF_CONFLICT, "forked child", skiff_get(acting, "node", NULL, "node-0", &json, &error));
     FAILS(SKIFF_CONFLICT, "forked child", skiff_watch_next(watch, -1, &type, &json, &error));
     FAILS(SKIFF_CONFLICT, "forked child", skiff_cluster_stop_pods(cluster, -1, &error));

@@ -102,8 +102,9 @@ class ContainerMetricsTest(KubectlTest):
         self.kubectl("create", "namespace", "many")
         self.addCleanup(self.kubectl, "delete", "pods", "--all", "-n", "many")
         for name, count in ("some", 15000), ("flood", 100001):
-            pod = image.pod(name, f"cd /tmp; busybox seq {count} | busybox sed 's/.*/q{{n=\"&\"}} 0.0004/' "
-                                  "> metrics; busybox httpd -f -p 9100")
+            pod = image.pod(name, f"""cd /tmp
+                busybox seq {count} | busybox sed 's/.*/q{{n="&"}} 0.0004/' > metrics
+                busybox httpd -f -p 9100""")
             pod["metadata"]["annotations"] = {"prometheus.io/scrape": "true",
                                               "prometheus.io/port": "9100"}
             self.kubectl("create", "-n", "many", "-f", "-", given=json.dumps(pod).encode())

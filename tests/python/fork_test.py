@@ -42,7 +42,7 @@ with contextlib.ExitStack() as stack:
     own = open("own", "w")
     parents = set(files().values())
     if os.fork() == 0:
-        print(sorted({path for fd, path in files().items() if fd not in before and path in parents}))
+        print(sorted({path for fd, path in files().items() if fd not in before} & parents))
         for call in (lambda: cluster.get("pod", "p"), lambda: watch.next(0)):
             try:
                 call()
@@ -83,10 +83,11 @@ class Fork(unittest.TestCase):
 
     def test_the_child_has_none_of_the_descriptors_and_exits_cleanly(self):
         image.write_image(self.directory / "image.tar")
-        done = subprocess.run([sys.executable, "-u", "-c", BUSY_PARENT], cwd=self.directory, text=True,
-                              capture_output=True, timeout=100, check=False)
+        done = subprocess.run([sys.executable, "-u", "-c", BUSY_PARENT], cwd=self.directory,
+                              text=True, capture_output=True, timeout=100, check=False)
         self.assertEqual(done.stdout.splitlines(), [
-            str(["/dev/null", f"{self.directory}/own"]), "True", "True", "7", "0 ADDED"], done.stderr)
+            str(["/dev/null", f"{self.directory}/own"]), "True", "True", "7", "0 ADDED"],
+            done.stderr)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 
     def test_a_pool_neither_holds_the_port_nor_is_kept_from_the_directory(self):
@@ -160,7 +161,8 @@ class Gunicorn(unittest.TestCase):
 
     def test_reload_kill_and_ctrl_c(self):
         self.directory = support.temporary_directory(self.addCleanup)
-        self.addCleanup(subprocess.run, [support.SKIFF, "reset", "--data-dir", self.directory / "state"],
+        self.addCleanup(subprocess.run,
+                        [support.SKIFF, "reset", "--data-dir", self.directory / "state"],
                         stdout=subprocess.DEVNULL, check=True)
         section = (ROOT / "docs/python.md").read_text().split("## gunicorn")[1]
         (self.directory / "gunicorn.conf.py").write_text(section.split("```")[1][len("python"):])

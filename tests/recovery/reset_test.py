@@ -29,10 +29,12 @@ class Reset(unittest.TestCase):
         image.load_image(server.data, self.lan.directory / "image.tar")
         server.start().api.call("POST", "/api/v1/namespaces/default/persistentvolumeclaims", {
             "metadata": {"name": "data"},
-            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1"}}}})
-        pod = image.pod("p", "echo precious >>/data/rows; sleep 1000", restartPolicy="Always", volumes=[
+            "spec": {"accessModes": ["ReadWriteOnce"],
+                     "resources": {"requests": {"storage": "1"}}}})
+        pod = image.pod("p", "echo precious >>/data/rows; sleep 1000", volumes=[
             {"name": "memory", "emptyDir": {"medium": "Memory"}},
-            {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+            {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
+            restartPolicy="Always")
         server.marker = str(server.data)
         pod["spec"]["containers"][0].update(
             env=[{"name": "MARKER", "value": f"{server.marker}!"}],
@@ -50,7 +52,8 @@ class Reset(unittest.TestCase):
         return real_cluster.pid_with(f"MARKER={server.marker}!")
 
     def rows(self, data):
-        return [row for file in data.glob("nodes/*/local-path/*/rows") for row in file.read_text().split()]
+        return [row for file in data.glob("nodes/*/local-path/*/rows")
+                for row in file.read_text().split()]
 
     def reset(self, data, *flags):
         with self.host.entered():
@@ -87,7 +90,8 @@ class Reset(unittest.TestCase):
         server.stop(signal.SIGKILL)
 
         (server.data / "notes").write_text("not Skiff's")
-        self.assertIn("other files were kept: notes", self.reset(server.data, "--delete-data").stdout)
+        self.assertIn("other files were kept: notes",
+                      self.reset(server.data, "--delete-data").stdout)
         self.assert_removed(server, before)
         self.assertEqual([path.name for path in server.data.iterdir()], ["notes"])
         self.assertEqual(self.pod_pid(other), other_pod)
@@ -122,7 +126,8 @@ class Reset(unittest.TestCase):
         photo = self.lan.directory / "home/images/photo"
         photo.parent.mkdir(parents=True)
         photo.touch()
-        self.assertIn("not the data directory", self.reset(photo.parents[1], "--delete-data").stderr)
+        self.assertIn("not the data directory",
+                      self.reset(photo.parents[1], "--delete-data").stderr)
         self.assertTrue(photo.exists())
 
 

@@ -14,6 +14,8 @@ import unittest
 from support import ROOT, SKIFF, eventually, image, lan, machines, require
 
 SQLITE = "/usr/bin/sqlite3"
+SERVE = """(echo 'pragma journal_mode=wal; create table if not exists t(row);'; sleep 9999) |
+    sqlite3 /data/db"""
 DATABASE = {"metadata": {"name": "db"}, "spec": {
     "serviceName": "db", "selector": {"matchLabels": {"app": "db"}},
     "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {
@@ -21,9 +23,9 @@ DATABASE = {"metadata": {"name": "db"}, "spec": {
     "template": {"metadata": {"labels": {"app": "db"}}, "spec": {
         "terminationGracePeriodSeconds": 1, "nodeSelector": {"kubernetes.io/hostname": "b-node-0"},
         "containers": [{
-            "name": "db", "image": "sqlite:test", "volumeMounts": [{"name": "data", "mountPath": "/data"}],
-            "command": ["sh", "-c", "(echo 'pragma journal_mode=wal; create table if not exists "
-                        "t(row);'; sleep 9999) | sqlite3 /data/db"]}]}}}}
+            "name": "db", "image": "sqlite:test",
+            "volumeMounts": [{"name": "data", "mountPath": "/data"}],
+            "command": ["sh", "-c", SERVE]}]}}}}
 
 
 def write_sqlite_image(path):
@@ -34,7 +36,8 @@ def write_sqlite_image(path):
             image.add_entry(archive, file[1:], pathlib.Path(file).read_bytes(), mode=0o755)
         for applet in ("sh", "sleep"):
             image.add_entry(archive, f"bin/{applet}", type=tarfile.SYMTYPE, linkname="busybox")
-    image.write_archive(path, layer.getvalue(), [(["sqlite:test"], {"Env": ["PATH=/bin:/usr/bin"]})])
+    image.write_archive(path, layer.getvalue(),
+                        [(["sqlite:test"], {"Env": ["PATH=/bin:/usr/bin"]})])
 
 
 class Recovery(unittest.TestCase):
@@ -60,9 +63,11 @@ class Recovery(unittest.TestCase):
         self.kubeconfig_before = self.b.kubeconfig.read_text()
 
     def sql(self, statement):
-        command = shlex.join(["kubectl", "--kubeconfig", str(self.b.kubeconfig), "exec", "db-0", "--",
-                              "sqlite3", "-cmd", ".timeout 9000", "/data/db", statement])
-        return eventually(lambda: self.b.host.sh(f"{command} 2>&- && echo done || true")).split()[:-1]
+        command = shlex.join(["kubectl", "--kubeconfig", str(self.b.kubeconfig), "exec",
+                              "db-0", "--", "sqlite3", "-cmd", ".timeout 9000", "/data/db",
+                              statement])
+        printed = eventually(lambda: self.b.host.sh(f"{command} 2>&- && echo done || true"))
+        return printed.split()[:-1]
 
     def processes(self):
         return self.b.host.sh("pgrep -f '^sqlite3 /data/db' || true").split()
@@ -110,7 +115,8 @@ class Recovery(unittest.TestCase):
     def test_a_pod_waits_for_a_volume_that_was_left_in_the_old_directory(self):
         self.form("b")
         b, old, snapshot = self.b, self.lan.directory / "old", self.lan.directory / "snapshot"
-        eventually(lambda: "local-path.skiff.dev/used" in str(b.api.get("/api/v1/persistentvolumes")))
+        eventually(lambda: "local-path.skiff.dev/used"
+                   in str(b.api.get("/api/v1/persistentvolumes")))
         b.skiff("snapshot", "save", snapshot)
         with self.assertRaises(subprocess.CalledProcessError):  # It is running.
             b.skiff("snapshot", "restore", "--replace", snapshot)
@@ -149,7 +155,8 @@ class Recovery(unittest.TestCase):
             disk, kept = home / name.split("/")[0], home / f"{command}-device"
             for directory in (disk, kept):
                 directory.mkdir()
-            server = machines.Server(home, "a", self.addCleanup, "--runtime", "fake", command=command)
+            server = machines.Server(home, "a", self.addCleanup, "--runtime", "fake",
+                                     command=command)
             server.data, mount = home / name, ["mount", "--bind", kept, disk]
             subprocess.run(mount, check=True)
             server.start().api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "mine"}})

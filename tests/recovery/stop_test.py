@@ -48,10 +48,12 @@ class Stop(unittest.TestCase):
     def test_hooks_then_the_signal_then_sidecars_on_all_nodes_at_once(self):
         server = self.dev("--nodes", "2")
         hook = {"preStop": {"exec": {"command": ["sh", "-c", "echo hook >>/out/steps"]}}}
-        self.run_pod(server, self.container("db", UNTIL_RELEASED, lifecycle=hook), nodeName="node-0",
+        self.run_pod(server, self.container("db", UNTIL_RELEASED, lifecycle=hook),
+                     nodeName="node-0",
                      initContainers=[self.container("sidecar", ":", restartPolicy="Always")])
         self.run_pod(server, self.container("deaf", None), grace=1, nodeName="node-0")
-        self.run_pod(server, self.container("other", ":"), nodeName="node-1", restartPolicy="Always")
+        self.run_pod(server, self.container("other", ":"), nodeName="node-1",
+                     restartPolicy="Always")
         server.process.terminate()
         eventually(lambda: "waiting for 1 pod to stop: default/db (up to 5" in server.log())
         self.assertCountEqual(self.steps(), ["hook", "other"])

@@ -34,7 +34,8 @@ class Lan:
         host = (hosts.Host if self.booted else hosts.Namespace).new()
         self.cleanup(host.close)
         host.ip = f"192.0.2.{self.count}"
-        self.switch.sh(f"ip link add name {name} up master lan type veth peer eth0 netns {host.path}")
+        self.switch.sh(f"ip link add name {name} up master lan "
+                       f"type veth peer eth0 netns {host.path}")
         host.sh(f"ip address add {host.ip}/24 dev eth0; ip link set eth0 up")
         if self.booted:
             host.boot(name)

@@ -33,10 +33,12 @@ constexpr char kSetAsidePrefix[] = "replaced-";
 
 // What Skiff creates in a data directory. Those that identify one come last, so that an interrupted
 // deletion can be repeated.
-constexpr std::array kDataDirEntries = {
-    "nodes",      "images",     "rootless-network", "pki",    "network.json", "store.restoring",
-    "admin.sock", "temporary",  "datastore",        "worker", "member",       "datastore.lock",
-    "store",      "pod-network"};
+constexpr std::array kDataDirEntries = {"nodes",      "images",         "rootless-network",
+                                        "pki",        "network.json",   "store.restoring",
+                                        "admin.sock", "api-address",    "join-tokens",
+                                        "temporary",  "datastore",      "worker",
+                                        "member",     "datastore.lock", "store",
+                                        "pod-network"};
 
 std::vector<std::string> NamesInDirectory(const std::string& directory) {
   std::vector<std::string> out;
