@@ -44,6 +44,7 @@ std::string Escape(const std::string& text) { return PercentEncode(text, "-._~")
 ApiClient::ApiClient(std::string server, http::ClientOptions options)
     : server_(std::move(server)),
       socket_(options.unix_socket),
+      options_(options),
       http_(std::make_unique<http::Client>(std::move(options))) {
   common_.url = server_;
 }
@@ -142,6 +143,17 @@ absl::Status ApiClient::Stream(const std::string& path, std::function<bool(absl:
   http::BodyStream stream;
   stream.on_data = std::move(take);
   return Send(std::move(request), std::move(stream)).status();
+}
+
+absl::StatusOr<std::unique_ptr<http::WebSocketClient>> ApiClient::OpenWebSocket(
+    const std::string& path, const std::string& protocol) {
+  http::ClientRequest request = common_;
+  request.url += path;
+  http::ClientResponse refusal;
+  auto socket = http::WebSocketClient::Open(options_, request, protocol, &refusal);
+  if (!socket.ok()) return Annotate(socket.status(), "cannot open a WebSocket to " + server_);
+  if (*socket == nullptr) return ErrorOf(refusal);
+  return socket;
 }
 
 }  // namespace skiff::cli

@@ -13,6 +13,7 @@
 #include "api/json_value.h"
 #include "client/remote/kubeconfig.h"
 #include "http/client.h"
+#include "http/websocket_client.h"
 
 namespace skiff::cli {
 
@@ -42,6 +43,9 @@ class ApiClient {
   // has lasted for `timeout`.
   absl::Status Stream(const std::string& path, std::function<bool(absl::string_view)> take,
                       absl::Duration timeout = absl::InfiniteDuration());
+  // Upgrades a GET to a WebSocket with that subprotocol. Errors are as for Call.
+  absl::StatusOr<std::unique_ptr<http::WebSocketClient>> OpenWebSocket(const std::string& path,
+                                                                       const std::string& protocol);
 
  private:
   ApiClient(std::string server, http::ClientOptions options);
@@ -49,6 +53,7 @@ class ApiClient {
 
   std::string server_;
   std::string socket_;  // In the file system, instead of the server's address.
+  http::ClientOptions options_;
   std::unique_ptr<http::Client> http_;
   http::ClientRequest common_;  // The base URL, credentials and timeout of every request.
   std::set<std::string> warnings_;

@@ -9,6 +9,7 @@
 #include "api/codec.h"
 #include "api/json_value.h"
 #include "base/status.h"
+#include "cli/pod_choice.h"
 #include "cli/targets.h"
 #include "skiff/cluster.h"
 
@@ -37,7 +38,8 @@ std::string SelectorText(const JsonValue& selector) {
   return absl::StrJoin(terms, ",");
 }
 
-// The pod `what`, or the first pod that the object `what` selects; a running one is preferred.
+}  // namespace
+
 absl::StatusOr<JsonValue> PodOf(Session& session, const std::string& what) {
   Selection selection;
   selection.what = {absl::StrContains(what, '/') ? what : "pods/" + what};
@@ -64,7 +66,6 @@ absl::StatusOr<JsonValue> PodOf(Session& session, const std::string& what) {
   return pods.front();
 }
 
-// The container that the pod's annotation names, or else its first.
 std::string DefaultContainer(const JsonValue& pod) {
   const std::string& annotated = MemberOf(MemberOf(pod, "metadata"), "annotations")
                                      .TextOf("kubectl.kubernetes.io/default-container");
@@ -79,8 +80,6 @@ std::string DefaultContainer(const JsonValue& pod) {
   }
   return names.empty() ? "" : names[0];
 }
-
-}  // namespace
 
 absl::Status Logs(const Common& common, const LogsOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(const absl::Duration since, ParseDurationFlag("--since", options.since));

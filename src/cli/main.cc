@@ -6,6 +6,7 @@
 #include "cli/arguments.h"
 #include "cli/commands.h"
 #include "cli/compose/compose.h"
+#include "cli/container_commands.h"
 #include "cli/dashboard.h"
 #include "cli/envtest.h"
 #include "cli/images.h"
@@ -35,6 +36,8 @@ struct Arguments {
   std::string ttl = "24h";
   skiff::cli::GetOptions get;
   skiff::cli::LogsOptions logs;
+  skiff::cli::ExecOptions exec;
+  skiff::cli::CopyOptions copy;
   skiff::cli::RunOptions run;
   skiff::cli::Selection apply;
   skiff::cli::DeleteOptions del;
@@ -354,6 +357,26 @@ void AddObjects(CLI::App& app, Arguments& args) {
   wait->callback([&args] { args.result = Report(skiff::cli::Wait(args.common, args.wait)); });
 }
 
+void AddExecAndCopy(CLI::App& app, Arguments& args) {
+  const char* const container = "Which one, where there are several";
+  CLI::App* exec = AddClient(app, args, "exec", "Run a command in a container: exec POD -- CMD");
+  exec->add_option("what", args.exec.what, "POD, or deployment/NAME")->required();
+  exec->add_option("-c,--container", args.exec.container, container);
+  exec->add_flag("-i,--stdin", args.exec.input, "Pass standard input to the command");
+  exec->add_flag("-t,--tty", args.exec.terminal, "Give the command a terminal");
+  exec->callback([&args] {
+    args.exec.command = args.after_dashes;
+    const absl::StatusOr<int> exit_code = skiff::cli::Exec(args.common, args.exec);
+    args.result = exit_code.ok() ? *exit_code : Report(exit_code.status());
+  });
+
+  CLI::App* copy = AddClient(app, args, "cp", "Copy files and directories to or from a container");
+  copy->add_option("source", args.copy.source, "A local path, or [NAMESPACE/]POD:PATH")->required();
+  copy->add_option("destination", args.copy.destination, "The other of the two")->required();
+  copy->add_option("-c,--container", args.copy.container, container);
+  copy->callback([&args] { args.result = Report(skiff::cli::Copy(args.common, args.copy)); });
+}
+
 void AddPods(CLI::App& app, Arguments& args) {
   CLI::App* logs = AddClient(app, args, "logs", "Print a container's output");
   logs->add_option("what", args.logs.what, "POD, or job/NAME")->required();
@@ -536,7 +559,7 @@ int Parse(CLI::App& app, Arguments& args, std::vector<std::string> words) {
   }
   // CLI11 would split a word in brackets, such as the shell command "[ -f a ]", at its commas.
   if (const auto dashes = std::find(words.begin(), words.end(), "--");
-      path == "skiff run" && dashes != words.end()) {
+      (path == "skiff run" || path == "skiff exec") && dashes != words.end()) {
     args.after_dashes.assign(dashes + 1, words.end());
     words.erase(dashes, words.end());
   }
@@ -566,6 +589,7 @@ int main(int argc, char** argv) {
                                   [&args](const auto& status) { args.result = Report(status); });
   AddObjects(app, args);
   AddPods(app, args);
+  AddExecAndCopy(app, args);
   skiff::cli::DefineDashboard(
       AddClient(app, args, "dashboard", "Serve the web dashboard and print a login link"),
       &args.common, [&args](const absl::Status& status) { args.result = Report(status); });
