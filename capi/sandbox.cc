@@ -44,6 +44,10 @@ class CallbackLink final : public skiff::cluster::SandboxLink {
     return DecodeSandboxPod(json);
   }
 
+  absl::StatusOr<std::string> SaveImage(const std::string&) override {
+    return absl::UnimplementedError("this handle cannot save its sandbox as an image");
+  }
+
   absl::Status DeletePod() override {
     return absl::UnimplementedError("this handle cannot terminate its sandbox: delete the pod");
   }
@@ -97,6 +101,18 @@ skiff_code skiff_sandbox_terminate(skiff_sandbox* sandbox, skiff_error** error) 
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Pointer("sandbox", sandbox)}));
     return sandbox->sandbox->Terminate();
+  });
+}
+
+skiff_code skiff_sandbox_snapshot(skiff_sandbox* sandbox, const char* name, char** reference,
+                                  skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("sandbox", sandbox), OptionalText("name", name),
+                                 Pointer("reference", reference)}));
+    SKIFF_ASSIGN_OR_RETURN(const std::string saved,
+                           sandbox->sandbox->Snapshot(skiff::capi::OrEmpty(name)));
+    *reference = CopyOut(saved);
+    return absl::OkStatus();
   });
 }
 

@@ -678,6 +678,10 @@ SKIFF_API const char* skiff_sandbox_name(const skiff_sandbox* sandbox);
 /* Kills every process, deletes the pod with its files, and waits for that. OK if it is gone. */
 SKIFF_API skiff_code skiff_sandbox_terminate(skiff_sandbox* sandbox, skiff_error** error);
 
+/* Saves its files as an image, as skiff_image_save_container does. */
+SKIFF_API skiff_code skiff_sandbox_snapshot(skiff_sandbox* sandbox, const char* name,
+                                            char** reference, skiff_error** error);
+
 /* Frees the handle; the sandbox and its commands go on. */
 SKIFF_API void skiff_sandbox_free(skiff_sandbox** sandbox);
 
@@ -829,7 +833,7 @@ typedef struct skiff_sandbox_link {
 } skiff_sandbox_link;
 
 /* Opens a handle to the running sandbox `pod`. `link` is copied, and its context must outlive the
- * handle and its commands. skiff_sandbox_terminate is UNSUPPORTED for it: delete the pod. */
+ * handle and its commands. Its terminate and snapshot are UNSUPPORTED. */
 SKIFF_API skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbox_link* link,
                                              skiff_sandbox** sandbox, skiff_error** error);
 

@@ -192,6 +192,10 @@ class SKIFF_EXPORT Sandbox {
   // stream socket, which the caller closes. kUnavailable: nothing listens there.
   virtual absl::StatusOr<int> Connect(uint16_t port) = 0;
 
+  // Saves the files, without volumes, as an image, and returns its reference. Commands keep
+  // running. `name` empty: the reference is derived from the content.
+  virtual absl::StatusOr<std::string> Snapshot(const std::string& name = "") = 0;
+
   // Kills every process and deletes the pod with its files; waits for that. OK if it is gone.
   virtual absl::Status Terminate() = 0;
 };

@@ -111,6 +111,8 @@ TEST(a_sandbox_runs_commands_and_keeps_files) {
   OK(skiff_sandbox_find(cluster, NULL, "box", SOON_MS, &box, &error));
   check_commands(box);
   check_files(box);
+  OK(skiff_sandbox_snapshot(box, "saved:v1", &references, &error));
+  expect_text(references, "saved:v1");
   OK(skiff_sandbox_terminate(box, &error));
   OK(skiff_sandbox_terminate(box, &error));
   FAILS(SKIFF_CONFLICT, "deleted", skiff_sandbox_remove(box, "/back", NULL, &error));

@@ -273,6 +273,21 @@ class LifeCases(SharedSandbox):
         with self.assertRaises(skiff.AlreadyExistsError):
             self.client.sandbox(IMAGE, name="twice")
 
+    def test_a_second_snapshot_keeps_the_changes_and_deletions_of_the_first(self):
+        reference = IMAGE
+        for removed, written in (("/bin/yes", "/first"), ("/bin/wc", "/second")):
+            with self.client.sandbox(reference) as box:
+                box.remove(removed)
+                box.write_file(written, written, user=0)
+                self.assertEqual(box.exec(["busybox", "chown", "7:8", written]).exit_code, 0)
+                reference = box.snapshot()
+        with self.assertRaises(skiff.SandboxEndedError):
+            box.snapshot()
+        with self.client.sandbox(reference) as box:
+            self.assertFalse({"yes", "wc"} & {each.name for each in box.list_files("/bin")})
+            self.assertEqual(box.exec("cat /first /second; stat -c ' %u:%g' /first").stdout,
+                             b"/first/second 7:8\n")
+
     def test_the_lifetime_ends_it(self):
         started = time.monotonic()
         with self.assertRaisesRegex(skiff.SandboxEndedError, "lifetime of 1 seconds"):

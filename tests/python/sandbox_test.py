@@ -60,6 +60,23 @@ class Embedded(CommandCases, FileCases, LifeCases, unittest.TestCase):
         with self.assertRaises(PermissionError):
             box.write_file("/not-mine", "x")
 
+    def test_it_is_isolated_by_default(self):
+        self.assertNotEqual(self.output("cat /proc/self/uid_map").split()[1], "0")
+        self.assertEqual(self.output("ls /sys/class/net"), "lo\n")
+        self.assertNotIn("KUBERNETES", self.output("env"))
+        with self.assertRaises(FileNotFoundError):
+            self.box.stat("/var/run/secrets")
+        box = self.sandbox(disk="8Mi", pids=8)
+        with self.assertRaisesRegex(skiff.ExhaustedError, "No space"):
+            box.write_file("/big", bytes(9 << 20))
+        box.remove("/big")
+        running = []
+        with self.assertRaisesRegex(skiff.ExhaustedError, "PID limit"):
+            while len(running) < 8:
+                running.append(box.start(["sleep", "1000"]))
+        running[0].kill()
+        self.assertEqual(running[0].wait(SOON).signal, 9)
+
     def test_the_sandbox_survives_its_commands(self):
         box = self.sandbox(memory="32Mi")
         done = box.exec(["busybox", "dd", "if=/dev/zero", "of=/dev/null", "bs=200M", "count=1"])

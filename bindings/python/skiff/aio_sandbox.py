@@ -156,6 +156,9 @@ class Sandbox:
         return await self._call(self.sync.copy_out, path, local_path, user=user,
                                 max_bytes=max_bytes)
 
+    async def snapshot(self, name: str | None = None) -> str:
+        return await self._call(self.sync.snapshot, name)
+
     async def connect(self, port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         return await asyncio.open_connection(sock=await self._io.acquire(self.sync.connect, port))
 

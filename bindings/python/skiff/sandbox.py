@@ -167,6 +167,11 @@ class Sandbox:
         return list(self._handle.ask(lib.skiff_sandbox_copy_out, _path(path), _path(local_path),
                                      options(user=user, maxBytes=_limit(max_bytes))))
 
+    def snapshot(self, name: str | None = None) -> str:
+        """Saves the files, without volumes, as an image, and returns its reference."""
+        self.stat("/")  # Raises if the sandbox has ended; its name may be another's by now.
+        return self._client.save_container_image(self.name, "main", self.namespace, name)
+
     def connect(self, port: int) -> socket.socket:
         """Returns a stream socket to a TCP port on the sandbox's loopback interface, also without a
         network. Raises ConnectionRefusedError if nothing listens there."""

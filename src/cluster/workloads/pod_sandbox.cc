@@ -1,5 +1,7 @@
 #include "cluster/workloads/pod_sandbox.h"
 
+#include <fcntl.h>
+
 #include "base/status.h"
 #include "cluster/workloads/session_command.h"
 #include "cluster/workloads/session_files.h"
@@ -135,8 +137,15 @@ class PodSandbox final : public Sandbox {
       SKIFF_RETURN_IF_ERROR(stream.Send(SessionRequest("connect").Add("port", port)));
       SKIFF_RETURN_IF_ERROR(
           Annotate(stream.ReceiveOk().status(), absl::StrCat("cannot connect to port ", port)));
+      fcntl(stream.fd(), F_SETSIG, 0);  // It is the caller's now, also in a forked child.
       return stream.Release().Release();
     });
+  }
+
+  absl::StatusOr<std::string> Snapshot(const std::string& name) override {
+    // This fails if the sandbox has ended; its name may be another's by now.
+    SKIFF_RETURN_IF_ERROR(Stat("/", {}).status());
+    return identity_.link->SaveImage(name);
   }
 
   absl::Status Terminate() override { return identity_.link->DeletePod(); }

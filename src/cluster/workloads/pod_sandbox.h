@@ -21,7 +21,8 @@ class SandboxLink {
   virtual absl::StatusOr<UniqueFd> OpenSession() = 0;
   // Returns the pod that has the sandbox's name now.
   virtual absl::StatusOr<corev1::Pod> GetPod() = 0;
-  // As Sandbox::Terminate.
+  // As Sandbox::Snapshot and Sandbox::Terminate.
+  virtual absl::StatusOr<std::string> SaveImage(const std::string& name) = 0;
   virtual absl::Status DeletePod() = 0;
 };
 

@@ -54,6 +54,12 @@ class LocalCluster::EmbeddedLink final : public SandboxLink {
     });
   }
 
+  absl::StatusOr<std::string> SaveImage(const std::string& name) override {
+    return WhileOpen([&] {
+      return cluster_->SaveContainerImage({ref_.name_space, ref_.name, kSandboxContainer, name});
+    });
+  }
+
   absl::Status DeletePod() override {
     return WhileOpen([&]() -> absl::Status {
       Objects& objects = *cluster_->objects_;

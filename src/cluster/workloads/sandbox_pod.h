@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "api/types.h"
 #include "k8s.io/api/core/v1/generated.pb.h"
 #include "skiff/sandbox.h"
 

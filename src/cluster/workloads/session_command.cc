@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "base/clock.h"
+#include "base/close_on_fork.h"
 #include "base/mutex.h"
 #include "base/status.h"
 
@@ -31,9 +32,11 @@ class SessionCommand final : public SandboxCommand {
         fd_(stream.fd()),
         explain_(std::move(explain)),
         stream_(std::move(stream)),
-        input_closed_(!has_input) {}
+        input_closed_(!has_input) {
+    MarkForFork(fd_, OnFork::kReplace);
+  }
 
-  // Not close(2) alone: a forked child of the host may hold a copy.
+  // Not close(2) alone: the host may hold a copy of fd().
   ~SessionCommand() override { shutdown(fd_, SHUT_RDWR); }
 
   int64_t id() const override { return id_; }

@@ -9,6 +9,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
+#include "api/types.h"
 #include "base/mutex.h"
 #include "base/unique_fd.h"
 #include "client/node_api.h"
