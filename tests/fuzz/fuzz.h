@@ -14,6 +14,9 @@ void Json(absl::string_view input);
 void Protobuf(absl::string_view input);
 // YAML becomes JSON that is the same when it is written as YAML and read again.
 void Yaml(absl::string_view input);
+// The files of a Compose project, each after a line "#file NAME". If they convert, the services are
+// in dependency order, and `down` finds the same services and volumes.
+void Compose(absl::string_view input);
 
 // Two lines of JSON, an object and what is wanted of it: each kind of patch of their difference
 // gives what is wanted. The second line as a patch is taken or refused.

@@ -44,7 +44,7 @@ constexpr Target kTargets[] = {
     {"json", Json, ".json"},   {"protobuf", Protobuf, ".pb"}, {"yaml", Yaml, ".yaml"},
     {"patch", Patch, nullptr}, {"apply", Apply, nullptr},     {"text", Text, nullptr},
     {"cel", Cel, nullptr},     {"http", Http, nullptr},       {"websocket", WebSocket, nullptr},
-    {"spdy", Spdy, nullptr},
+    {"spdy", Spdy, nullptr},   {"compose", Compose, nullptr},
 };
 
 // What runs, for the handler of signals, which may do little more than write.
