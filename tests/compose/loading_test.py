@@ -134,6 +134,8 @@ class Loading(unittest.TestCase):
             found = self.load({"compose.yaml": f"{service}      {text}\n"})
             self.assertEqual(found["web"]["command"], words)
         self.assertIn('so it ends before ">g', self.warnings)
+        self.load({"compose.yaml": f"{service}      run\u00a0-x\n"})
+        self.assertIn("services.web.command: it has a no-break space", self.warnings)
 
     def test_raw_env_files_and_numbers(self):
         found = self.load({"raw.env": 'A="$B" # c\n', "compose.yaml": "services: {web: {image: app,"

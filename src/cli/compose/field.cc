@@ -130,6 +130,9 @@ std::vector<std::string> Field::Words() const {
   absl::StatusOr<CommandLine> line = SplitWords(Text());
   if (!line.ok()) Fail(line.status().message());
   if (!line.ok() || !Spend(line->words.size(), 0)) return out;
+  if (absl::StrContains(Text(), "\xC2\xA0")) {
+    Note("it has a no-break space, which does not separate words");
+  }
   if (!line->dropped.empty()) {
     Note(absl::StrCat("no shell runs this line, so it ends before \"", line->dropped,
                       "\"; use sh -c, or put that in quotes"));
