@@ -1,0 +1,171 @@
+"""Sandboxes beside podman, crun and cp, for skiff-bench. Prints "skiff|peer NAME VALUE" lines.
+
+    python3 sandboxes.py start|exec|files SCRATCH ROUNDS
+
+It needs root, and network and mount namespaces of its own. skiff must be importable.
+"""
+from __future__ import annotations
+
+import contextlib
+import filecmp
+import json
+import os
+import pathlib
+import statistics
+import subprocess
+import sys
+import tarfile
+import time
+from collections.abc import Callable, Iterator
+
+import skiff
+
+IMAGE = "box:1"
+MAKE_IMAGE = pathlib.Path(__file__).resolve().parents[1] / "examples/make-image.sh"
+TRUE = ["/bin/true"]
+FILE_MIB = 256
+NAME = f"skiff-bench-{os.getpid()}"
+Samples = list[float]
+
+
+def milliseconds(work: Callable[[], object]) -> float:
+    start = time.perf_counter()
+    work()
+    return (time.perf_counter() - start) * 1000
+
+
+def run(*words: str | pathlib.Path) -> None:
+    subprocess.run(words, check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+
+
+def run_true(box: skiff.Sandbox) -> None:
+    if (result := box.exec(TRUE)).exit_code != 0:
+        raise RuntimeError(f"the command failed: {result}")
+
+
+@contextlib.contextmanager
+def without_hybrid_cgroups() -> Iterator[None]:
+    """crun refuses a host that mounts both versions, so v2 is hidden while a peer runs."""
+    unified, parked = "/sys/fs/cgroup/unified", "/run/unified"
+    if not os.path.ismount(unified):
+        yield
+        return
+    os.makedirs(parked, exist_ok=True)
+    run("mount", "--move", unified, parked)
+    try:
+        yield
+    finally:
+        run("mount", "--move", parked, unified)
+
+
+def remove_cgroups() -> None:
+    root = pathlib.Path("/sys/fs/cgroup")
+    for group in (root / NAME, *root.glob(f"*/{NAME}")):
+        for directory, _, _ in os.walk(group, topdown=False):
+            with contextlib.suppress(OSError):
+                os.rmdir(directory)
+
+
+def measure_start(cluster: skiff.Cluster, rounds: int) -> Iterator[tuple[Samples, Samples]]:
+    podman = ["podman", f"--root={os.getcwd()}/podman", "--runtime=crun",
+              "--cgroup-manager=cgroupfs", "--events-backend=none"]
+    # Podman's default ulimits need CAP_SYS_RESOURCE.
+    options = ["--network=none", "--pull=never", "--memory=1g", "--pids-limit=512",
+               "--ulimit=nofile=1024", "--ulimit=nproc=1024", f"--cgroup-parent=/{NAME}"]
+
+    def start_sandbox() -> float:
+        start = time.perf_counter()
+        with cluster.sandbox(IMAGE) as box:
+            run_true(box)
+            elapsed = time.perf_counter() - start
+        cluster.settle(60)
+        return elapsed * 1000
+
+    with without_hybrid_cgroups():
+        run(*podman, "load", "--quiet", "--input=image.tar")
+    for _ in range(rounds):
+        ours = [start_sandbox() for _ in range(20)]
+        with without_hybrid_cgroups():
+            theirs = [milliseconds(lambda: run(*podman, "run", *options, IMAGE, *TRUE))
+                      for _ in range(5)]
+            run(*podman, "rm", "--all", "--force")
+        yield ours, theirs
+
+
+def write_bundle() -> None:
+    with tarfile.open("image.tar") as image:
+        image.extract("layer.tar")
+    with tarfile.open("layer.tar") as layer:
+        layer.extractall("rootfs")
+    run("crun", "spec")
+    config = json.loads(pathlib.Path("config.json").read_text())
+    config["process"].update(terminal=False, args=["/bin/sleep", "100000"])
+    config["linux"]["cgroupsPath"] = f"/{NAME}"
+    pathlib.Path("config.json").write_text(json.dumps(config))
+
+
+def measure_exec(cluster: skiff.Cluster, rounds: int) -> Iterator[tuple[Samples, Samples]]:
+    write_bundle()
+    with without_hybrid_cgroups():
+        run("crun", "run", "--detach", NAME)
+    try:
+        with cluster.sandbox(IMAGE) as box:
+            for _ in range(rounds):
+                ours = [milliseconds(lambda: run_true(box)) for _ in range(100)]
+                with without_hybrid_cgroups():
+                    theirs = [milliseconds(lambda: run("crun", "exec", NAME, *TRUE))
+                              for _ in range(100)]
+                yield ours, theirs
+    finally:
+        with without_hybrid_cgroups():
+            run("crun", "delete", "--force", NAME)
+
+
+def measure_files(cluster: skiff.Cluster, rounds: int) -> Iterator[tuple[Samples, Samples]]:
+    pathlib.Path("original").write_bytes(os.urandom(1 << 20) * FILE_MIB)
+
+    def through_sandbox(box: skiff.Sandbox) -> None:
+        box.copy_in("original", "/file")
+        box.copy_out("/file", "back")
+
+    def through_cp() -> None:
+        run("cp", "--reflink=never", "original", "there")
+        run("cp", "--reflink=never", "there", "back")
+
+    with cluster.sandbox(IMAGE) as box:
+        for _ in range(rounds):
+            ours = milliseconds(lambda: through_sandbox(box))
+            if not filecmp.cmp("original", "back", shallow=False):
+                raise RuntimeError("the file came back changed")
+            box.remove("/file")
+            os.remove("back")
+            theirs = milliseconds(through_cp)
+            os.remove("there")
+            os.remove("back")
+            yield [ours], [theirs]
+
+
+def main(case: str, scratch: str, rounds: str) -> None:
+    measure = {"start": measure_start, "exec": measure_exec, "files": measure_files}[case]
+    os.chdir(scratch)
+    run("ip", "link", "set", "lo", "up")
+    # The peers keep their state there.
+    for directory in "/run", "/dev/shm", "/var/lib/containers":
+        if os.path.isdir(directory):
+            run("mount", "-t", "tmpfs", "tmpfs", directory)
+    run("sh", MAKE_IMAGE, IMAGE, "image.tar")
+    try:
+        with skiff.Cluster(f"{scratch}/data") as cluster:
+            cluster.load_image("image.tar")
+            results = list(measure(cluster, int(rounds) + 1))[1:]  # The first round warms up.
+    finally:
+        remove_cgroups()
+    medians = [(statistics.median(ours), statistics.median(theirs)) for ours, theirs in results]
+    for side, name in enumerate(("skiff", "peer")):
+        print(name, "p50_ms", statistics.median(pair[side] for pair in medians))
+        print(name, "max_ms", max(max(pair[side]) for pair in results))
+    print("ratio", statistics.median(theirs / ours for ours, theirs in medians))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
