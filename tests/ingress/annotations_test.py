@@ -57,7 +57,8 @@ class Annotations(IngressCase):
         self.assertEqual(served_by(host, "/", "POST", iter([backends.BLOCK] * 129)), 413)
         streamed = self.site("streamed", {"proxy-request-buffering": "off"},
                              ingressClassName="nginx")
-        self.assertEqual(fields(streamed, "/", "POST", iter([b"x"]))["transfer-encoding"], "chunked")
+        seen = fields(streamed, "/", "POST", iter([b"x"]))
+        self.assertEqual(seen["transfer-encoding"], "chunked")
 
     def test_a_trusted_proxy_names_the_client(self):
         host = self.site("front", {"force-ssl-redirect": "true",
@@ -71,8 +72,8 @@ class Annotations(IngressCase):
         seen = ask(fields, "203.0.113.9, 203.0.113.1:5000, 127.0.9.7")
         self.assertEqual([seen[f"x-forwarded-{part}"] for part in ("for", "host", "port", "proto")],
                          ["203.0.113.1", "public.test", "443", "https"])
-        self.assertEqual([ask(served_by, client) for client in ("203.0.113.9", "2001:db8::1", "::2")],
-                         [403, 403, "a"])
+        for client, wanted in {"203.0.113.9": 403, "2001:db8::1": 403, "::2": "a"}.items():
+            self.assertEqual(ask(served_by, client), wanted)
         self.assertEqual(ask(served_by, "203.0.113.1", scheme="http"), 308)
         self.assertEqual(ask(served_by, "203.0.113.9", source="127.0.8.1"), 308)
         self.service("loop", 80)
@@ -118,7 +119,8 @@ class Annotations(IngressCase):
             headers = fetch(host, headers={"Origin": origin}).headers
             self.assertEqual(headers["Access-Control-Allow-Origin"], origin if allowed else None)
         reply = fetch(host, "/", "OPTIONS", headers={"Origin": "https://a.test"})
-        self.assertEqual((reply.status, reply.headers["Access-Control-Allow-Methods"]), (204, "GET"))
+        self.assertEqual((reply.status, reply.headers["Access-Control-Allow-Methods"]),
+                         (204, "GET"))
         headers = fetch(self.site("open", {"enable-cors": "true"})).headers
         self.assertEqual(headers["Access-Control-Allow-Origin"], "*")
 
