@@ -107,7 +107,8 @@ def run_queued_jobs(args: argparse.Namespace) -> None:
 
 def run_worker_heap(args: argparse.Namespace) -> None:
     (runtime,) = choose(args.case or "linux", ("linux", "fake"))
-    report("figure", worker_heap.measure(args.scratch, args.skiff, runtime, args.pods or 20000))
+    for name, value in worker_heap.measure(args.scratch, args.skiff, runtime, args.pods or 20000):
+        report("figure", {name: value})
 
 
 def main() -> None:

@@ -46,10 +46,10 @@ def start_worker(skiff: Skiff, runtime: str) -> Path:
     return Path(f"/proc/{skiff.processes[-1].pid}")
 
 
-def measure(scratch: Path, program: str, runtime: str, pods: int) -> dict[str, float]:
-    """Reports the anonymous memory after each tenth, and its growth over the second half."""
+def measure(scratch: Path, program: str, runtime: str, pods: int) -> Iterator[tuple[str, float]]:
+    """Yields the anonymous memory after each tenth, and its growth over the second half."""
     batches = max(1, pods // SAMPLES // BATCH)
-    figures = {}
+    heap = []
     with Skiff(scratch, program, "--nodes", "0") as skiff:
         load_image(skiff)
         process = start_worker(skiff, runtime)
@@ -65,10 +65,9 @@ def measure(scratch: Path, program: str, runtime: str, pods: int) -> dict[str, f
                 client.send_all(encode("DELETE", f"{DEFAULT}/{kind}?labelSelector=bench")
                                 for kind in ("configmaps", "secrets"))
             kib = (process / "status").read_text().partition("RssAnon:")[2].split()[0]
-            figures[f"heap_mib_after_{done.count:06}"] = int(kib) / 1024
-        heap = list(figures.values())
-        figures["late_growth_bytes_per_pod"] = (
+            heap.append(int(kib) / 1024)
+            yield f"heap_mib_after_{done.count:06}", heap[-1]
+        yield "late_growth_bytes_per_pod", (
             (heap[-1] - heap[SAMPLES // 2 - 1]) * 2**20 / (done.count / 2))
-        figures["descriptors"] = len(list((process / "fd").iterdir()))
-        figures["files"] = len(list((skiff.directory / "node").rglob("*")))
-    return figures
+        yield "descriptors", len(list((process / "fd").iterdir()))
+        yield "files", len(list((skiff.directory / "node").rglob("*")))
