@@ -112,7 +112,7 @@ absl::Status SendTree(const std::string& dir, const runtime::PackOptions& option
 
 absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) {
   const auto find = [&] { return request.runtime->FilesOf(request.pod_uid, request.container); };
-  SKIFF_ASSIGN_OR_RETURN(const runtime::ContainerFiles files, find());
+  SKIFF_ASSIGN_OR_RETURN(const runtime::ContainerChanges files, find());
   SKIFF_ASSIGN_OR_RETURN(const std::string config, request.images->ReadConfig(files.image_id));
   if (request.layer.empty()) {
     channel->Send(absl::StrCat(config.size(), "\n", config));

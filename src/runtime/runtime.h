@@ -159,7 +159,7 @@ struct PodState {
 };
 
 // What a container has changed in its image.
-struct ContainerFiles {
+struct ContainerChanges {
   std::string image_id;
   // The upper directory of its overlay. Its owners are the container's IDs, also in a user
   // namespace.
@@ -288,8 +288,8 @@ class Runtime {
 
   // Returns the files of the container's latest attempt. May come at any time. kFailedPrecondition:
   // it has not started, or its files are gone.
-  virtual absl::StatusOr<ContainerFiles> FilesOf(const std::string& /*pod_uid*/,
-                                                 const std::string& /*container*/) {
+  virtual absl::StatusOr<ContainerChanges> FilesOf(const std::string& /*pod_uid*/,
+                                                   const std::string& /*container*/) {
     return absl::UnimplementedError("containers of this runtime have no image");
   }
 

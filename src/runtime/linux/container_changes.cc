@@ -7,8 +7,8 @@
 
 namespace skiff::runtime {
 
-absl::StatusOr<ContainerFiles> SandboxRuntime::FilesOf(const std::string& pod_uid,
-                                                       const std::string& container) {
+absl::StatusOr<ContainerChanges> SandboxRuntime::FilesOf(const std::string& pod_uid,
+                                                         const std::string& container) {
   if (!UsesImages()) return Runtime::FilesOf(pod_uid, container);
   const auto attempts = LatestAttempts(Dir(pod_uid));
   const auto latest = attempts.find(container);
@@ -17,7 +17,7 @@ absl::StatusOr<ContainerFiles> SandboxRuntime::FilesOf(const std::string& pod_ui
                               : absl::StrCat(Dir(pod_uid), "/", container, ".", latest->second);
   const std::string record = dir.empty() ? "" : ReadRecord(dir + "/image");
   if (record.empty()) return absl::FailedPreconditionError("it has not started");
-  ContainerFiles files{record.substr(0, record.find('\n')), dir + "/upper"};
+  ContainerChanges files{record.substr(0, record.find('\n')), dir + "/upper"};
   if (access(files.changes_dir.c_str(), F_OK) != 0) {
     return absl::FailedPreconditionError(absl::StrCat(
         "its files were deleted when its pod ended: create the pod with the annotation ",

@@ -89,8 +89,8 @@ class SandboxRuntime final : public Runtime {
                                        const ContainerState& container) override;
   int64_t CountTasks(const std::string& pod_uid, const ContainerState& container) override;
   int64_t WrittenBytes(const std::string& pod_uid, const std::string& container) override;
-  absl::StatusOr<ContainerFiles> FilesOf(const std::string& pod_uid,
-                                         const std::string& container) override;
+  absl::StatusOr<ContainerChanges> FilesOf(const std::string& pod_uid,
+                                           const std::string& container) override;
   absl::StatusOr<ExecResult> Exec(const std::string& pod_uid, const std::string& container,
                                   const std::vector<std::string>& argv,
                                   absl::Duration timeout) override;
