@@ -67,8 +67,8 @@ _strdup = ctypes.CFUNCTYPE(_V, _S)(("strdup", ctypes.CDLL(None)))
 
 
 @functools.cache
-def _os_error_class(ours: type[errors.SkiffError], number: int) -> type[Any]:
-    builtin = type(OSError(number, ""))
+def _os_error_class(code: int, number: int) -> type[Any]:
+    ours, builtin = errors.BY_CODE[code], type(OSError(number, ""))
     return type(builtin.__name__, (ours, builtin), {"__module__": "skiff"})
 
 
@@ -79,7 +79,7 @@ def specific(error: errors.SkiffError) -> errors.SkiffError:
     number = getattr(errno, error.reason, None)
     if not isinstance(number, int):
         return error
-    both: errors.SkiffError = _os_error_class(type(error), number)(str(error), error.status)
+    both: errors.SkiffError = _os_error_class(error.code, number)(str(error), error.status)
     setattr(both, "errno", number)  # noqa: B010 - SkiffError itself has no such attribute.
     return both
 
