@@ -64,7 +64,8 @@ class Round {
     if (ending_.has_value()) {
       // In steps, the reason is stored before the pods that it may rest on are deleted.
       const char* const decision = ending_->success ? "SuccessCriteriaMet" : "FailureTarget";
-      if (!observed_.room.in_steps || Find(job_, decision) != nullptr) StopActive();
+      stops_later_ = observed_.room.in_steps && Find(job_, decision) == nullptr;
+      if (!stops_later_) StopActive();
     } else if (!job_.metadata().has_deletion_timestamp()) {
       Adjust();
       if (IsComplete()) {
@@ -396,7 +397,8 @@ class Round {
   // Adds to the counts what has ended, and lets go of it; once the job ends or goes, of all.
   void Count() {
     const bool failing = ending_.has_value() && !ending_->success;
-    const bool last = ending_.has_value() || job_.metadata().has_deletion_timestamp();
+    const bool last =
+        (ending_.has_value() && !stops_later_) || job_.metadata().has_deletion_timestamp();
     const std::set<std::string> held = Held();
     batchv1::UncountedTerminatedPods* uncounted = status_->mutable_uncounted_terminated_pods();
     int failed = job_.status().failed() + TakeReleased(uncounted->mutable_failed());
@@ -599,6 +601,7 @@ class Round {
   int terminating_ = 0;
   int created_ = 0;
   std::optional<Ending> ending_;
+  bool stops_later_ = false;  // This plan only stores how the Job ends.
   Plan plan_;
 };
 
