@@ -18,6 +18,13 @@ namespace {
 constexpr absl::Duration kProbePeriod = absl::Seconds(5);
 constexpr absl::Duration kProbeTimeout = absl::Seconds(5);
 constexpr absl::Duration kServerConnectTimeout = absl::Seconds(3);
+// Each call in flight has a connection. Pods that refer to hundreds of objects would otherwise
+// start so many TLS handshakes that they time out, which looks like an outage. Writes do not wait.
+constexpr int kMaxReadsInFlight = 16;
+
+bool IsPlainRead(const ServerPool::Call& call) {
+  return call.method == "GET" && call.on_data == nullptr;
+}
 constexpr absl::Duration kMinProbeBackoff = absl::Milliseconds(100);
 constexpr absl::Duration kMaxProbeBackoff = absl::Seconds(4);
 constexpr int kMaxReadAttempts = 3;
@@ -180,6 +187,11 @@ void ServerPool::Cancel(CallId id) {
 
 void ServerPool::Dispatch(CallId id) {
   Pending& pending = calls_.at(id);
+  int reads = 0;
+  for (auto other = calls_.begin(); IsPlainRead(pending.call) && other != calls_.end(); ++other) {
+    reads += other->second.request != 0 && IsPlainRead(other->second.call) ? 1 : 0;
+    if (reads == kMaxReadsInFlight) return;  // The end of a call, or the next probe, sends it.
+  }
   ++pending.attempts;
   http::ClientRequest request = RequestToServer(current_, pending.call.target, tls_);
   request.method = pending.call.method;
@@ -191,7 +203,14 @@ void ServerPool::Dispatch(CallId id) {
   handlers.on_data = pending.call.on_data;
   handlers.on_done = [this, id](absl::StatusOr<http::ClientResponse> response) {
     const bool suspect = !response.ok() || response->status == 503;
-    if (!suspect) return Finish(id, BodyOfResponse(std::move(response)));
+    if (!suspect) {
+      Finish(id, BodyOfResponse(std::move(response)));
+      const auto next = absl::c_find_if(calls_, [](const auto& entry) {
+        return entry.second.request == 0 && IsPlainRead(entry.second.call);
+      });
+      if (healthy_ && next != calls_.end()) Dispatch(next->first);
+      return;
+    }
     OnAttemptFailure(id, BodyOfResponse(std::move(response)).status());
     healthy_ = false;
     Probe();
@@ -202,8 +221,7 @@ void ServerPool::Dispatch(CallId id) {
 void ServerPool::OnAttemptFailure(CallId id, const absl::Status& why) {
   Pending& pending = calls_.at(id);
   pending.request = 0;
-  const bool retries = pending.call.method == "GET" && pending.call.on_data == nullptr &&
-                       pending.attempts < kMaxReadAttempts;
+  const bool retries = IsPlainRead(pending.call) && pending.attempts < kMaxReadAttempts;
   if (!retries) Finish(id, why);
 }
 
