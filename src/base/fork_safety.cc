@@ -163,6 +163,10 @@ void ProcessBound::operator delete(ProcessBound* object, std::destroying_delete_
   ::operator delete(memory);
 }
 
+void* ProcessBound::operator new(std::size_t size) { return ::operator new(size); }
+
+void ProcessBound::operator delete(void* memory) { ::operator delete(memory); }
+
 void AddLoopForFork(UvExecutor* loop) {
   const uv_loop_t& uv = *loop->uv_loop();
   for (const int fd :

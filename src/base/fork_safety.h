@@ -33,9 +33,10 @@ class ProcessBound {
   // Deleting an inherited object does nothing. Its destructors would wait for threads that do not
   // exist, and remove the files and pods of the parent.
   static void operator delete(ProcessBound* object, std::destroying_delete_t);
-  // For a constructor that throws.
-  static void* operator new(std::size_t size) { return ::operator new(size); }
-  static void operator delete(void* memory) { ::operator delete(memory); }
+  // For a constructor that throws. They are not inline, because GCC would take the pair for a
+  // mismatch (-Wmismatched-new-delete).
+  static void* operator new(std::size_t size);
+  static void operator delete(void* memory);
 
  private:
   const int generation_ = ForkGeneration();
