@@ -159,6 +159,14 @@ void FillUser(const runtime::ContainerUser& user, corev1::ContainerStatus* out) 
   for (const int64_t group : user.groups) linux->add_supplemental_groups(group);
 }
 
+// A power cut may have emptied the runtime's record.
+void KeepWhatRecordsLost(const corev1::ContainerStatus* before, const runtime::ContainerState& state,
+                         corev1::ContainerStatus* out) {
+  if (before == nullptr || before->container_id() != state.id) return;
+  if (state.image_id.empty()) out->set_image_id(before->image_id());
+  if (!state.user && before->has_user()) *out->mutable_user() = before->user();
+}
+
 corev1::ContainerStatus OneStatus(const corev1::Pod& pod, const corev1::Container& container,
                                   bool init, const StatusInputs& inputs) {
   corev1::ContainerStatus out;
@@ -176,11 +184,7 @@ corev1::ContainerStatus OneStatus(const corev1::Pod& pod, const corev1::Containe
     out.set_restart_count(state->attempt);
     FillResources(pod, container, inputs, &out);
     if (state->user) FillUser(*state->user, &out);
-    if (before != nullptr && before->container_id() == state->id) {
-      // A power cut may have emptied the runtime's record.
-      if (state->image_id.empty()) out.set_image_id(before->image_id());
-      if (!state->user && before->has_user()) *out.mutable_user() = before->user();
-    }
+    KeepWhatRecordsLost(before, *state, &out);
   } else if (before != nullptr && !before->container_id().empty()) {
     // The runtime has forgotten it; what was reported is what is known.
     out.set_container_id(before->container_id());

@@ -8,7 +8,6 @@ import subprocess
 import threading
 
 import one_worker
-
 from support import eventually, lan
 from support.machines import PODS
 

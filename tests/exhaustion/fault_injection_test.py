@@ -18,7 +18,6 @@ import sys
 
 import fault_injector
 import one_worker
-
 import support
 from support import image, lan
 from support.machines import PODS

@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import unittest
 
-from support import eventually, image, lan, machines
+from support import eventually, image, lan
 from support.machines import PODS
 
 CLUSTER = "/api/v1/namespaces/default"

@@ -5,7 +5,6 @@ import re
 import unittest
 
 import one_worker
-
 from support import eventually, lan
 
 # Starts processes until that fails, and then says how many it has.

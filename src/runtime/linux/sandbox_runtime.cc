@@ -147,6 +147,17 @@ absl::Status WriteScripts(const std::string& attempt_dir, const Launch& launch) 
   return WriteNewRecord(attempt_dir + ".script", launch.script.bytes());
 }
 
+absl::Status CheckShimKnowsTargets(const std::string& dir) {
+    // Asked for a start, such a head would take the machine's processes for the target's.
+    SKIFF_ASSIGN_OR_RETURN(const std::string known, OrderHead(dir, {"enter"}, kLongestOrder));
+    if (known == kUnknownOrder) {
+      return absl::FailedPreconditionError(
+          "the pod was started by an earlier version of Skiff, in which containers could not see "
+          "each other's processes: recreate the pod");
+    }
+  return absl::OkStatus();
+}
+
 absl::Status RestrictDevices(const DeviceFilter& usual, const ContainerSpec& container,
                              const std::string& group) {
   if (container.devices.empty()) return usual.Attach(group);
@@ -483,13 +494,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
                                                   ? LinuxLaunch(pod, spec, place, *options_.images)
                                                   : ProcessLaunch(pod, spec, place));
   if (launch.pids == Pids::kTargets) {
-    // Asked for a start, such a head would take the machine's processes for the target's.
-    SKIFF_ASSIGN_OR_RETURN(const std::string known, OrderHead(dir, {"enter"}, kLongestOrder));
-    if (known == kUnknownOrder) {
-      return absl::FailedPreconditionError(
-          "the pod was started by an earlier version of Skiff, in which containers could not see "
-          "each other's processes: recreate the pod");
-    }
+    SKIFF_RETURN_IF_ERROR(CheckShimKnowsTargets(dir));
   }
   SKIFF_RETURN_IF_ERROR(WriteNewRecord(
       place.dir + "/image",
