@@ -41,12 +41,10 @@ class GrowingOutput {
   absl::Status Append(absl::string_view piece) {
     if (size_ + piece.size() >= capacity_) {
       capacity_ = std::max(2 * capacity_, size_ + piece.size() + 1);
-      char* const old = bytes_.release();
-      bytes_.reset(static_cast<char*>(std::realloc(old, capacity_)));
-      if (bytes_ == nullptr) {
-        std::free(old);
-        return absl::ResourceExhaustedError("out of memory");
-      }
+      void* const grown = std::realloc(bytes_.get(), capacity_);
+      if (grown == nullptr) return absl::ResourceExhaustedError("out of memory");
+      std::ignore = bytes_.release();
+      bytes_.reset(static_cast<char*>(grown));
     }
     std::memcpy(bytes_.get() + size_, piece.data(), piece.size());
     size_ += piece.size();

@@ -34,15 +34,14 @@ void ConvertUser(const Field& field, corev1::PodTemplateSpec* pod) {
   const std::pair<std::string, std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 1));
   // Docker takes ":GROUP" for root with that group.
   const std::optional<int32_t> user = parts.first.empty() ? 0 : NumericId(field, parts.first);
-  const std::optional<int32_t> group =
-      parts.second.empty() ? std::nullopt : NumericId(field, parts.second);
+  const int32_t group = parts.second.empty() ? -1 : NumericId(field, parts.second).value_or(-1);
   if (user) SecurityOf(pod)->set_run_as_user(*user);
-  if (group) SecurityOf(pod)->set_run_as_group(*group);
-  if (!user || (!group && !parts.second.empty())) {
+  if (group >= 0) SecurityOf(pod)->set_run_as_group(group);
+  if (!user || (group < 0 && !parts.second.empty())) {
     SetAnnotation(
         api::kUserAnnotation,
         absl::StrCat(user ? absl::StrCat(*user) : parts.first, parts.second.empty() ? "" : ":",
-                     group ? absl::StrCat(*group) : parts.second),
+                     group >= 0 ? absl::StrCat(group) : parts.second),
         pod);
   }
   // A node that does not know the annotation then refuses to run the container as root.
