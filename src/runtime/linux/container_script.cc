@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -181,6 +182,22 @@ std::vector<std::pair<std::string, std::string>> Environment(const PodSpec& pod,
   return env;
 }
 
+// A process in the pod's user namespace has no capability on the host, so it cannot enter a parent
+// of the data directory that is private to another user. It starts in the pod's directory.
+absl::Status OpenPodInputs(const PodSpec& pod, const ContainerSpec& container,
+                           const ContainerPlace& place, Script* script) {
+  if (!pod.user_namespace || container.files.dir.empty()) {
+    return OpenInputs(container, place, script);
+  }
+  ContainerSpec nearby;
+  nearby.files = container.files;
+  std::error_code error;
+  nearby.files.dir = std::filesystem::relative(
+      container.files.dir, std::filesystem::path(place.dir).parent_path(), error);
+  if (error) return ErrnoStatus(error.value(), container.files.dir);
+  return OpenInputs(nearby, place, script);
+}
+
 // The steps that mount the container's file system and make it the root.
 absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
                      const ContainerPlace& place, const Image& image, Pids pids,
@@ -200,6 +217,12 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
                                !HasMountAt(mounts, "/dev/shm"), script);
   } else {
     AddKernelFilesystems(pod, container, place, mounts, script);
+  }
+  // Only a writer with the host's CAP_SYS_RESOURCE also sets the lowest value that the container
+  // may choose, which would otherwise stay the shim's (proc(5)).
+  if (pod.user_namespace && pids == Pids::kOwn) {
+    script->Step(
+        {"trywrite", "/proc/1/oom_score_adj", absl::StrCat(container.resources.oom_score_adj)});
   }
   // Volumes come last: what they hold, and where they are put, may lead any path astray.
   for (const auto& [name, value] : pod.sysctls) {
@@ -292,7 +315,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
                          PlanMounts(pod, container, image, place.dir, place.shim_version >= 2));
   const std::string cwd = WorkingDirectory(container, image);
   SKIFF_RETURN_IF_ERROR(KeepFilesOutOfMounts(container, cwd, &mounts));
-  SKIFF_RETURN_IF_ERROR(OpenInputs(container, place, &script));
+  SKIFF_RETURN_IF_ERROR(OpenPodInputs(pod, container, place, &script));
   if (pod.user_namespace) {
     SKIFF_RETURN_IF_ERROR(CheckPodUser(user));
     JoinGroups(place, &launch.root_script);
