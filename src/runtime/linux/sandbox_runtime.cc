@@ -664,18 +664,19 @@ absl::Status SandboxRuntime::StopPod(const std::string& pod_uid) {
   SKIFF_RETURN_IF_ERROR(EndSandbox(pod_uid));
   const std::string dir = Dir(pod_uid);
   if (const std::shared_ptr<PodCache> cache = CacheOf(pod_uid)) cache->MarkStopped();
-  if (ParseFields(ReadRecord(dir + "/pod")).contains("keep_files")) return absl::OkStatus();
+  const bool keeps_files = ParseFields(ReadRecord(dir + "/pod")).contains("keep_files");
   // What containers wrote beside their volumes goes; the records of how they ended stay.
   absl::Status error;
   for (const auto& [name, attempt] : LatestAttempts(dir, &error)) {
     const std::string base = absl::StrCat(dir, "/", name, ".", attempt);
+    if (options_.images != nullptr) KeepTerminationMessage(base);  // A bounded disk never stays.
+    if (keeps_files) continue;
     if (options_.images == nullptr) {
       // Most programs leave their work directory empty.
       const std::string work = base + "/work";
       if (rmdir(work.c_str()) != 0) SKIFF_RETURN_IF_ERROR(discarded_->Add(work));
       continue;
     }
-    KeepTerminationMessage(base);
     SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/upper"));
     SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/work"));
     SKIFF_RETURN_IF_ERROR(discarded_->Add(base + "/volumes"));
