@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/containers.h"
 #include "api/same.h"
 #include "api/time.h"
 #include "base/list_directory.h"
@@ -29,6 +30,18 @@ namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
 constexpr absl::Duration kStateRetry = absl::Seconds(1);
+
+// A pod that is stopped before its status shows a start runs again when Skiff restarts. Stored
+// outputs are immutable, so those of the interrupted run would pass for those of the next.
+bool MayRunAgain(const corev1::Pod& pod) {
+  const auto* status = api::FindContainerStatus(pod, pod.spec().containers(0).name());
+  return status == nullptr || (!status->state().has_running() && !status->state().has_terminated());
+}
+
+bool StoresOutputsNow(const PodRecord& pod, const PodShutdown& shutdown) {
+  return AwaitsRunOutputs(pod) &&
+         !(shutdown.Controls(pod) && MayRunAgain(pod.object->As<corev1::Pod>()));
+}
 
 client::WatchOptions OfNode(const std::string& name) {
   client::WatchOptions options;
@@ -490,7 +503,7 @@ void Node::Sync(const std::string& uid) {
     if (!pod->object->meta().finalizers().empty()) pod_status_.Write(uid);
     return pod_status_.DeleteObject(uid);
   }
-  if (AwaitsRunOutputs(*pod)) return StoreRunOutputs(context_, uid);
+  if (StoresOutputsNow(*pod, shutdown_)) return StoreRunOutputs(context_, uid);
   if (shutdown_.Controls(*pod)) {
     pod_status_.CancelDelay(*pod);
     return Act(uid, shutdown_.Plan(uid, *pod));
