@@ -62,6 +62,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
   void Begin(bool ended) {
     // What was dropped of the log is behind every offset of it.
     skipped_ = DroppedBytes(path_);
+    ReportDroppedBytes();
     for (UniqueFd& file : OpenFiles()) files_.push_back(std::move(file));
     complete_ = !options_.follow || ended || uv_loop_ == nullptr;
     Read();
@@ -118,6 +119,17 @@ class Follower : public std::enable_shared_from_this<Follower> {
   const std::shared_ptr<bool>& gone() const { return gone_; }
 
  private:
+  // Tells a reader of all of stderr, such as the result of a Job, that the log is incomplete. Other
+  // readers get the container's bytes alone, because they may resume at an offset.
+  void ReportDroppedBytes() {
+    if (skipped_ == 0 || !options_.omit_stdout || options_.omit_stderr || options_.follow ||
+        options_.offset_bytes > 0 || options_.tail_lines || options_.since) {
+      return;
+    }
+    Emit(absl::StrCat("skiff: log rotation dropped the first ", skipped_,
+                      " bytes of stdout and stderr\n"));
+  }
+
   std::vector<UniqueFd> OpenFiles() const {
     std::vector<UniqueFd> out = OpenLog(path_);
     if (options_.tail_lines) SkipToTail(*options_.tail_lines, &out);

@@ -1,4 +1,5 @@
 """The ephemeral-storage limit of a strict pod, which no writer can overrun."""
+import os
 import subprocess
 from typing import ClassVar
 
@@ -68,6 +69,31 @@ class DiskLimits(RealPodTest):
             container["resources"]["requests"] = {"ephemeral-storage": "1"}
             self.start_strict(limit.lower(), container)
             self.assertEqual(output_of(self.cluster, limit.lower()), ["ran"])
+
+    def test_the_termination_message_outlives_the_disk_of_a_pod_that_keeps_its_files(self):
+        manifest = pod("keeper", limited("echo bye >/dev/termination-log"))
+        manifest["metadata"]["annotations"] = {"skiff.dev/strict": "true",
+                                               "skiff.dev/keep-files": "true"}
+        uid = self.cluster.create(manifest)["metadata"]["uid"]
+        output_of(self.cluster, "keeper")
+        eventually(lambda: has_loop_device(uid), False)
+        [record] = self.directory.glob(f"data/**/linux/{uid}/main.0/termination")
+        self.assertEqual(record.read_text(), "bye\n")
+
+    def test_inputs_reach_a_user_namespace_below_another_users_private_directory(self):
+        os.chown(self.directory, 12345, 12345)
+        self.addCleanup(os.chown, self.directory, 0, 0)
+        result = self.cluster.run("plain:v1", "cat - in >out", files={"in": "b"}, stdin="a",
+                                  outputs=["out"], user=1000, user_namespace=True, strict=True,
+                                  disk="16Mi").result(60)
+        self.assertEqual(result.files, {"out": b"ab"}, result.message)
+
+    def test_a_result_says_that_rotation_dropped_output(self):
+        script = f"yes {'x' * 4000} | head -c {56 * MIB}; echo end >&2"
+        result = self.cluster.run("plain:v1", script).result(120)
+        dropped = 56 * MIB - len(result.stdout)
+        self.assertEqual(result.stderr.decode().splitlines(), [
+            f"skiff: log rotation dropped the first {dropped} bytes of stdout and stderr", "end"])
 
     def test_a_process_pod_is_rejected(self):
         self.start_strict("process", limited("true"), runtimeClassName="process")
