@@ -555,7 +555,7 @@ void ApiHandler::List(const ExchangePtr& exchange, const Target& target) {
   auto query = ReadListOptions(request);
   if (!query.ok()) return SendError(*exchange, query.status());
   query->options.name_space = target.name_space;
-  if (target.resource == &api::ResourceOf<corev1::Secret>()) {
+  if (target.resource == &api::ResourceOf<corev1::Secret>() && !AsksForPasswordHashes(request)) {
     RestrictSecretsOfNode(*server_->snapshot(), *target.user, target.name_space,
                           &query->options.field_selector);
   }

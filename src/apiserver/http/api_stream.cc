@@ -293,7 +293,8 @@ void ApiHandler::Watch(const ExchangePtr& exchange, const Target& target) {
                     query->options.field_selector.empty() ? "" : ",",
                     "metadata.name=", target.name);
   }
-  if (target.resource == &api::ResourceOf<corev1::Secret>()) {
+  if (target.resource == &api::ResourceOf<corev1::Secret>() &&
+      !AsksForPasswordHashes(exchange->request())) {
     RestrictSecretsOfNode(*server_->snapshot(), *target.user, target.name_space,
                           &query->options.field_selector);
   }
