@@ -12,6 +12,7 @@ import skiff
 import skiff.aio
 import support
 from sandbox_cases import SOON, CommandCases, FileCases, LifeCases, SharedSandbox
+from skiff._sandbox_library import why_starting
 from support import eventually, image, temporary_directory
 from support.image import IMAGE
 from support.real_cluster import pids_with
@@ -49,6 +50,18 @@ class Embedded(CommandCases, FileCases, LifeCases, unittest.TestCase):
         self.assertEqual(CLUSTER.list("pods", labels="case=failed"), [])
         with self.assertRaises(skiff.NotFoundError):
             CLUSTER.find_sandbox("none")
+
+    def test_a_start_waits_for_the_server_that_has_the_image(self):
+        def waiting(message):
+            state = {"waiting": {"reason": "ErrImagePull", "message": message}}
+            return why_starting({
+                "metadata": {"name": "box", "labels": {"skiff.dev/sandbox": "true"}},
+                "spec": {"containers": [{"name": "main"}]},
+                "status": {"containerStatuses": [{"name": "main", "state": state}]}})
+
+        self.assertIn("refused", waiting("cannot copy the image from the server at a:1: refused"))
+        with self.assertRaises(skiff.NotFoundError):
+            waiting("not found: no server of this cluster has it")
 
     def test_files_need_no_tool_and_get_the_sandboxs_user(self):
         box = self.sandbox(user="1000:100", working_dir="/tmp")

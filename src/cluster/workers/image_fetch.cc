@@ -118,8 +118,12 @@ absl::StatusOr<runtime::Image> FetchImageFromServers(const ImageServers& servers
     ImageDownload download(address, servers.tls, cancellation);
     const auto description = download.Describe(image.Key());
     if (absl::IsCancelled(description.status())) return description.status();
-    if (!description.ok()) continue;
-    auto copied = download.Copy(image.Key(), *description, store);
+    if (absl::IsNotFound(description.status())) continue;
+    // Another image may still come from its registry. This one may be on the server that is silent.
+    if (!description.ok() && image.registry != runtime::kClusterRegistry) continue;
+    absl::StatusOr<runtime::Image> copied =
+        description.ok() ? download.Copy(image.Key(), *description, store)
+                         : absl::StatusOr<runtime::Image>(description.status());
     if (copied.ok() || absl::IsCancelled(copied.status())) return copied;
     failure = absl::UnavailableError(absl::StrCat("cannot copy the image from the server at ",
                                                   address, ": ", copied.status().message()));

@@ -1,5 +1,6 @@
 #include "cluster/workloads/sandbox_pod.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -185,6 +186,10 @@ absl::Status StateOfSandbox(const corev1::Pod& pod) {
   const std::string reason = container == nullptr ? "" : container->state().waiting().reason();
   const std::string text =
       absl::StrCat("sandbox ", name, " has not started: ", WhatSandboxAwaits(pod, container));
+  // The node tries again, and the server that has the image may be restarting.
+  if (absl::StrContains(text, "cannot copy the image from the server")) {
+    return absl::UnavailableError(text);
+  }
   for (const char* final : {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"}) {
     if (reason == final) return absl::NotFoundError(text);
   }
