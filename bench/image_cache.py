@@ -27,8 +27,7 @@ def until_started(cluster: skiff.Cluster, image: str | skiff.Image) -> float:
     """Returns the milliseconds from the call until the pod's status shows that it has started."""
     with cluster.watch("pods") as watch:
         start = time.perf_counter()
-        job = cluster.run(cluster.build_image(image) if isinstance(image, skiff.Image) else image,
-                          ["echo"])
+        job = cluster.run(image, ["echo"])
         for event in watch:
             states = event.object.get("status", {}).get("containerStatuses", [])
             if (event.object["metadata"]["name"].startswith(job.name) and states

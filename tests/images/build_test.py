@@ -123,6 +123,19 @@ class Shared:
         with self.assertRaisesRegex(skiff.NotFoundError, "nowhere"):
             self.client.build_image(self.base, namespace="nowhere")
 
+    def test_run_map_and_sandbox_take_a_definition(self):
+        image = self.base.run("echo built > /a; touch /one /two")
+        self.assertEqual(self.client.run(image, "cat /a").result(SOON).output, b"built\n")
+        self.assertEqual([each.value for each in self.client.map(["cat"], ["/a"], image=image)],
+                         [b"built\n"])
+        # A sandbox has a user namespace, and its files are on a disk of its own.
+        for script in "rm /one; touch /own; chown 7:8 /own", "rm /two; touch /root/new":
+            with self.client.sandbox(image) as box:
+                self.assertEqual(box.exec(script).exit_code, 0)
+                image = self.client.save_container_image(box.name)
+        self.assertEqual(output(image, "stat -c %u:%g /own /root/new /root; test ! -e /one;"
+                                       "test ! -e /two"), "7:8\n0:0\n0:0\n")
+
     def test_a_timeout_cancels_the_step(self):
         with self.assertRaisesRegex(skiff.TimeoutError, "timed out building"):
             self.client.build_image(self.base.run("sleep 1000"), timeout=1)
@@ -305,8 +318,7 @@ class Embedded(Shared, unittest.TestCase):
     def test_asyncio_cancels_and_a_closing_cluster_ends_builds(self):
         async def main():
             async with skiff.aio.Cluster() as cluster:
-                reference = await cluster.build_image(self.base.run("echo aio > /a"))
-                job = await cluster.run(reference, ["cat", "/a"])
+                job = await cluster.run(self.base.run("echo aio > /a"), ["cat", "/a"])
                 self.assertEqual((await job.result(SOON)).output, b"aio\n")
                 for ends in "cancel", "close":
                     running = asyncio.Event()

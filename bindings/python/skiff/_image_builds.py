@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import codecs
 from collections.abc import Callable
+from typing import Optional, TypeVar
 
 from . import errors
 from ._backend import Backend, Stream
@@ -10,6 +11,7 @@ from ._io import IO
 from ._library import Deadline
 from .images import Image, ImageBuildError
 
+Reference = TypeVar("Reference", bound=Optional[str])
 Progress = Callable[[str], object]
 # The first byte of each piece of a build's stream. Only a Connection's can need the inputs.
 PROGRESS, REFERENCE, NEEDS_INPUTS = b"\1", b"\3", b"\4"
@@ -60,7 +62,8 @@ async def build(backend: Backend, io: IO, image: Image, progress: Progress | Non
     raise errors.InternalError("the server did not accept the files of the build")
 
 
-async def reference_of(backend: Backend, io: IO, image: str | Image, namespace: str) -> str:
+async def reference_of(backend: Backend, io: IO, image: Reference | Image,
+                       namespace: str) -> Reference | str:
     """Builds `image` if it is a definition."""
     if isinstance(image, Image):
         return await build(backend, io, image, None, namespace, Deadline(None))

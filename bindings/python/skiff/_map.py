@@ -13,11 +13,13 @@ from typing import TYPE_CHECKING, Any, Union
 from . import _map_worker as worker
 from . import _run, errors
 from ._backend import Object, Stream
+from ._image_builds import reference_of
 from ._library import Deadline
 from ._manifests import command_words
 from ._map_pickle import dumps, load_result
 from ._operations import Operations
 from ._run import JOBS
+from .images import Image
 from .results import JobOutput, JobResult, MapResult
 
 if TYPE_CHECKING:
@@ -43,8 +45,9 @@ async def _each(items: Items) -> AsyncGenerator[Any, None]:
 class Map:
     """The constructor checks the arguments, and sends nothing."""
 
-    def __init__(self, client: Client, operations: Operations, task: Task, image: str | None,
-                 max_in_flight: int, python: str, options: Mapping[str, Any]) -> None:
+    def __init__(self, client: Client, operations: Operations, task: Task,
+                 image: str | Image | None, max_in_flight: int, python: str,
+                 options: Mapping[str, Any]) -> None:
         if not isinstance(max_in_flight, int) or max_in_flight < 1:
             raise errors.InvalidError(f"cannot map: max_in_flight is {max_in_flight!r}; it must be "
                                       "at least 1")
@@ -52,7 +55,8 @@ class Map:
         if options.get("name"):
             raise errors.InvalidError("cannot map: its Jobs cannot all have one name")
         self._client, self._operations, self._io = client, operations, operations.io
-        self._image, self._limit, self._python = image, max_in_flight, python
+        self._given_image, self._limit, self._python = image, max_in_flight, python
+        self._image: str | None = None  # The reference, once it is built.
         self._namespace = options.get("namespace") or client.namespace
         identity = uuid.uuid4().hex
         self._selector = f"{_LABEL}={identity}"
@@ -157,6 +161,7 @@ class Map:
                 self._client.delete(JOBS, job["metadata"]["name"], self._namespace)
 
     async def results(self, items: Items, ordered: bool) -> AsyncGenerator[MapResult, None]:
+        self._image = await reference_of(self._client, self._io, self._given_image, self._namespace)
         await self._io.call(self._prepare)
         source, taken, yielded, more = _each(items), 0, 0, True
         done: dict[int, MapResult] = {}

@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, TypedDict
 from . import errors
 from ._arguments import text
 from ._backend import Object, failure, name_selector
+from ._image_builds import reference_of
 from ._io import IO
 from ._library import Deadline
 from ._sandbox_library import SandboxEndedError, manifest, milliseconds, options, why_starting
+from .images import Image
 
 if TYPE_CHECKING:
     from .client import Client
@@ -68,8 +70,9 @@ class _NewPod:
             self._client.delete("pods", self.name, self.namespace, grace=0)
 
 
-async def create(client: Client, io: IO, image: str, given: SandboxOptions) -> Object:
+async def create(client: Client, io: IO, image: str | Image, given: SandboxOptions) -> Object:
     """Returns the pod once it runs. A failure leaves no pod."""
+    image = await reference_of(client, io, image, given.get("namespace") or "")
     deadline = Deadline(given.get("start_timeout", START_TIMEOUT))
     new = await io.acquire(_NewPod, client, image, given)
     try:

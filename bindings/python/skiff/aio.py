@@ -24,9 +24,9 @@ from ._library import Deadline
 from ._manifests import command_words
 from ._operations import Operations
 from ._run import Content
-from .images import Image
 from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from .aio_sandbox import Command, OpeningSandbox, Sandbox
+from .images import Image
 from .limitations import HostLimitation
 from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult
@@ -207,7 +207,7 @@ class Client(_Opened):
                    timeout: float | None = None) -> None:
         await self._operations.wait(kind, name, condition, namespace, Deadline(timeout))
 
-    async def run(self, image: str | None, command: str | Sequence[str] | None = None, *,
+    async def run(self, image: str | Image | None, command: str | Sequence[str] | None = None, *,
                   env: Mapping[str, str] | None = None, cpu: float | str | None = None,
                   memory: int | str | None = None, timeout: float | None = None,
                   name: str | None = None, namespace: str = "",
@@ -223,10 +223,11 @@ class Client(_Opened):
                   strict: bool = False, queue: str | None = None, priority: int = 0,
                   queue_user: str | None = None) -> Job:
         options = _run.keywords(locals())
+        image = await _image_builds.reference_of(self.sync, self._io, image, namespace)
         job = await self._io.call(functools.partial(self.sync.run, image, command, **options))
         return self.job(job.name, job.namespace)
 
-    def map(self, function_or_command: Task, inputs: Items, *, image: str | None = None,
+    def map(self, function_or_command: Task, inputs: Items, *, image: str | Image | None = None,
             max_in_flight: int = 8, ordered: bool = True, python: str = "python3",
             **options: Any) -> AsyncGenerator[MapResult, None]:
         """`inputs` may also be asynchronous. After leaving the loop early, call `aclose()`."""
@@ -266,7 +267,7 @@ class Client(_Opened):
                   timeout: float | None = None) -> AsyncGenerator[JobResult, None]:
         return self._operations.wait_jobs([*names], namespace, Deadline(timeout))
 
-    def sandbox(self, image: str, **options: Unpack[SandboxOptions]) -> OpeningSandbox:
+    def sandbox(self, image: str | Image, **options: Unpack[SandboxOptions]) -> OpeningSandbox:
         return OpeningSandbox(self.sync, self._io, functools.partial(
             _sandbox_lifecycle.create, self.sync, self._io, image, options))
 

@@ -14,11 +14,11 @@ from ._io import IO, complete, iterate
 from ._library import Deadline
 from ._manifests import command_words, files_of, read_file
 from ._operations import Operations
+from ._run import Content
+from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from .images import Image
 from .queues import Queue
-from ._run import Content
 from .results import ExecResult, JobOutput, JobResult, MapResult
-from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from .sandbox import Sandbox
 
 if TYPE_CHECKING:
@@ -142,7 +142,7 @@ class Client(Backend):
         """Waits for "condition=Ready", "create", "delete" or "jsonpath={.status.phase}=Running"."""
         complete(self._operations.wait(kind, name, condition, namespace, Deadline(timeout)))
 
-    def run(self, image: str | None, command: str | Sequence[str] | None = None, *,
+    def run(self, image: str | Image | None, command: str | Sequence[str] | None = None, *,
             env: Mapping[str, str] | None = None, cpu: float | str | None = None,
             memory: int | str | None = None, timeout: float | None = None,
             name: str | None = None, namespace: str = "",
@@ -158,7 +158,7 @@ class Client(Backend):
             strict: bool = False, queue: str | None = None, priority: int = 0,
             queue_user: str | None = None) -> Job:
         """Creates a Job that runs one container, and returns without waiting. docs/run.md
-        describes every argument.
+        describes every argument. An Image is built first, which `timeout` does not count.
 
         Without an image, the command is a program of the node (the runtime class `process`). A str
         command is passed to `sh -c`. `cpu` (cores) and `memory` (bytes, or "512Mi") are both
@@ -168,10 +168,11 @@ class Client(Backend):
         `files` maps paths in the container to bytes, text, Paths or binary files. With `stdin` they
         may have MAX_INPUT_BYTES. `outputs` names files and directories for `Job.result().files`."""
         options = _run.keywords(locals())
+        image = complete(_image_builds.reference_of(self, IO(), image, namespace))
         requests = _run.plan(self, image, command, options)
         return self.job(_run.submit(self, requests, namespace)["name"], namespace)
 
-    def map(self, function_or_command: Task, inputs: Items, *, image: str | None = None,
+    def map(self, function_or_command: Task, inputs: Items, *, image: str | Image | None = None,
             max_in_flight: int = 8, ordered: bool = True, python: str = "python3",
             **options: Any) -> Generator[MapResult, None, None]:
         """Runs a Job for each item, and yields a MapResult for each; a failed item does not end
@@ -240,7 +241,7 @@ class Client(Backend):
         this call. Raises NotFoundError for a Job that does not exist."""
         return iterate(self._operations.wait_jobs([*names], namespace, Deadline(timeout)))
 
-    def sandbox(self, image: str, *, name: str | None = None, namespace: str = "",
+    def sandbox(self, image: str | Image, *, name: str | None = None, namespace: str = "",
                 env: Mapping[str, str] | None = None, working_dir: str | None = None,
                 user: int | str | None = None, cpu: float | str | None = None,
                 memory: int | str | None = None, disk: int | str | None = None,
