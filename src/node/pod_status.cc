@@ -160,8 +160,8 @@ void FillUser(const runtime::ContainerUser& user, corev1::ContainerStatus* out) 
 }
 
 // A power cut may have emptied the runtime's record.
-void KeepWhatRecordsLost(const corev1::ContainerStatus* before, const runtime::ContainerState& state,
-                         corev1::ContainerStatus* out) {
+void KeepWhatRecordsLost(const corev1::ContainerStatus* before,
+                         const runtime::ContainerState& state, corev1::ContainerStatus* out) {
   if (before == nullptr || before->container_id() != state.id) return;
   if (state.image_id.empty()) out->set_image_id(before->image_id());
   if (!state.user && before->has_user()) *out->mutable_user() = before->user();

@@ -35,7 +35,7 @@ class ReferenceTest(unittest.TestCase):
 
     def complete(self, shell):
         for words, wanted in ((["snap"], "snapshot"), (["snapshot", ""], "save restore"),
-                              (["help", "token", ""], "create"),
+                              (["help", "token", ""], "create list revoke"),
                               (["-n", "team", "logs", "--foll"], "--follow"),
                               (["image", "load", "--na"], "--name"),
                               (["apply", "-f", ""], "")):

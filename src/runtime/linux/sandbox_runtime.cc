@@ -148,13 +148,13 @@ absl::Status WriteScripts(const std::string& attempt_dir, const Launch& launch) 
 }
 
 absl::Status CheckShimKnowsTargets(const std::string& dir) {
-    // Asked for a start, such a head would take the machine's processes for the target's.
-    SKIFF_ASSIGN_OR_RETURN(const std::string known, OrderHead(dir, {"enter"}, kLongestOrder));
-    if (known == kUnknownOrder) {
-      return absl::FailedPreconditionError(
-          "the pod was started by an earlier version of Skiff, in which containers could not see "
-          "each other's processes: recreate the pod");
-    }
+  // Asked for a start, such a head would take the machine's processes for the target's.
+  SKIFF_ASSIGN_OR_RETURN(const std::string known, OrderHead(dir, {"enter"}, kLongestOrder));
+  if (known == kUnknownOrder) {
+    return absl::FailedPreconditionError(
+        "the pod was started by an earlier version of Skiff, in which containers could not see "
+        "each other's processes: recreate the pod");
+  }
   return absl::OkStatus();
 }
 
