@@ -124,7 +124,11 @@ class Recovery(unittest.TestCase):
         for wrong in (["--name", "other", snapshot], [b.kubeconfig]):
             with self.assertRaises(subprocess.CalledProcessError):
                 b.skiff("snapshot", "restore", "--replace", *wrong)
-        self.assertEqual(list(b.data.glob("replaced-*")), [])
+        subprocess.run(["mount", "--bind", b.data / "store", b.data / "store"], check=True)
+        with self.assertRaises(subprocess.CalledProcessError):
+            b.skiff("snapshot", "restore", "--replace", snapshot)
+        subprocess.run(["umount", b.data / "store"], check=True)
+        self.assertEqual([*b.data.glob("replaced-*"), *b.data.glob("store.*")], [])
         b.skiff("member", "clear")
         self.assertIn("a new cluster would not know its volumes", b.refusal())
 

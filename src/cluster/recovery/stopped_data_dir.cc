@@ -33,12 +33,12 @@ constexpr char kSetAsidePrefix[] = "replaced-";
 
 // What Skiff creates in a data directory. Those that identify one come last, so that an interrupted
 // deletion can be repeated.
-constexpr std::array kDataDirEntries = {"nodes",      "images",         "rootless-network",
-                                        "pki",        "network.json",   "store.restoring",
-                                        "admin.sock", "api-address",    "join-tokens",
-                                        "temporary",  "datastore",      "worker",
-                                        "member",     "datastore.lock", "store",
-                                        "pod-network"};
+constexpr std::array kDataDirEntries = {
+    "nodes",        "images",          "rootless-network",   "pki",
+    "network.json", "store.restoring", "store.reencrypting", "admin.sock",
+    "api-address",  "join-tokens",     "temporary",          "datastore",
+    "worker",       "member",          "datastore.lock",     "store",
+    "pod-network"};
 
 std::vector<std::string> NamesInDirectory(const std::string& directory) {
   std::vector<std::string> out;
@@ -88,6 +88,17 @@ bool IsDataDir(const std::string& dir) {
            return absl::StrContains(node, "node-") &&
                   PathExists(dir + "/nodes/" + node + "/volumes");
          });
+}
+
+// A mount point cannot be renamed, and renaming a link would leave the store on its disk.
+absl::Status CheckStoreIsInside(const std::string& dir) {
+  const std::string store = StoreOf(dir);
+  std::error_code error;
+  const bool is_link = std::filesystem::is_symlink(store, error);
+  if (!is_link && !runtime::IsMountRoot(store)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      store, is_link ? " is a symbolic link: remove the link" : " is a mount point: unmount it",
+      " and repeat the command; the old store stays on its own disk"));
 }
 
 // Volumes and pods belong to a node by its name, which is made from the member's.
@@ -155,6 +166,7 @@ absl::StatusOr<std::vector<std::string>> StoppedDataDir::DeleteData() const {
     return absl::FailedPreconditionError(
         absl::StrCat(path_, " is not the data directory of a cluster, so no file was deleted"));
   }
+  SKIFF_RETURN_IF_ERROR(CheckStoreIsInside(path_));
   std::vector<std::string> names = SetAsideNames(path_);
   names.insert(names.end(), kDataDirEntries.begin(), kDataDirEntries.end());
   for (const std::string& name : names) {
@@ -187,6 +199,7 @@ absl::StatusOr<std::string> StoppedDataDir::SetAside(const std::vector<std::stri
 
 absl::StatusOr<std::string> StoppedDataDir::ClearMember() const {
   SKIFF_RETURN_IF_ERROR(CheckNotOfDatastore(path_));
+  SKIFF_RETURN_IF_ERROR(CheckStoreIsInside(path_));
   // The store goes first: a member whose identity is left does not start.
   SKIFF_ASSIGN_OR_RETURN(std::string aside, SetAside({"store", "store.restoring", "member"}));
   if (!aside.empty()) return aside;
@@ -203,6 +216,7 @@ absl::StatusOr<StoppedDataDir::Replaced> StoppedDataDir::Restore(const std::stri
         absl::StrCat("data directory ", path_, " belongs to a worker, which has no store"));
   }
   SKIFF_RETURN_IF_ERROR(CheckDataDirMounted(path_));
+  SKIFF_RETURN_IF_ERROR(CheckStoreIsInside(path_));
   SKIFF_RETURN_IF_ERROR(NetworkOfSnapshot(snapshot).status());  // It verifies the whole file.
   const absl::StatusOr<MemberIdentity> old = LoadIdentity(path_ + "/member");
   if (member.name.empty() && old.ok()) member.name = old->name;
