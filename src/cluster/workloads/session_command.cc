@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "base/clock.h"
 #include "base/close_on_fork.h"
+#include "base/fork_safety.h"
 #include "base/mutex.h"
 #include "base/status.h"
 
@@ -24,7 +25,7 @@ CommandExit ExitOfNumbers(const int64_t* numbers) {
 }
 
 // A failed send is not reported: the command may have ended, and Next says how.
-class SessionCommand final : public SandboxCommand {
+class SessionCommand final : public ProcessBound, public SandboxCommand {
  public:
   SessionCommand(SessionStream stream, int64_t id, bool has_input,
                  std::function<absl::Status(absl::Status)> explain)
@@ -43,6 +44,7 @@ class SessionCommand final : public SandboxCommand {
   int fd() const override { return fd_; }
 
   absl::StatusOr<CommandEvent> Next(absl::Duration timeout) override {
+    if (inherited()) return InheritedHandleError();
     const SystemClock clock;
     const absl::Duration end = clock.Monotonic() + timeout;
     while (true) {
@@ -57,6 +59,7 @@ class SessionCommand final : public SandboxCommand {
   }
 
   absl::Status Write(absl::string_view data) override {
+    if (inherited()) return InheritedHandleError();
     const MutexLock lock(&mutex_);
     if (input_closed_) {
       return absl::FailedPreconditionError(
@@ -69,17 +72,20 @@ class SessionCommand final : public SandboxCommand {
   }
 
   void CloseInput() override {
+    if (inherited()) return;
     const MutexLock lock(&mutex_);
     if (!std::exchange(input_closed_, true)) owes_input_end_ = true;
     SendInput();
   }
 
   void Resize(TerminalSize size) override {
+    if (inherited()) return;
     const MutexLock lock(&mutex_);
     stream_.Send(kFrameResize, absl::StrCat(size.columns, " ", size.rows)).IgnoreError();
   }
 
   absl::Status Signal(int number) override {
+    if (inherited()) return InheritedHandleError();
     if (number < 1 || number >= NSIG) {
       return absl::InvalidArgumentError(absl::StrCat(number, " is not the number of a signal"));
     }
