@@ -211,6 +211,15 @@ class BadInput(WithDevices):
                 self.assertIn(f"devices file {self.file}: ", said)
                 self.assertIn(wanted, said)
 
+    def test_text_that_yaml_would_change_is_refused(self):
+        text = self.file.read_text()
+        for old, new, wanted in [("id: 1", "id: 010", 'reads 010 as 8; write "010" in quotes'),
+                                 ("MODE: node", "MODE: 12.10", "reads 12.10 as 12.1;"),
+                                 ("MODE: node", "MODE: 0x73bf", "reads 0x73bf as 29631;"),
+                                 ("MODE: node", "ON: node", "reads ON as true;")]:
+            self.file.write_text(text.replace(old, new))
+            self.assertIn(wanted, self.refusal("dev", "--listen", "127.0.0.1:0"))
+
     def test_devices_need_a_node(self):
         self.assertIn("option devices: this process runs no node",
                       self.refusal("dev", "--listen", "127.0.0.1:0", "--nodes", "0"))
