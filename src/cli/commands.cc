@@ -14,31 +14,8 @@
 #include "skiff/cluster.h"
 
 namespace skiff::cli {
-namespace {
 
 using api::JsonValue;
-
-// A Service's map of labels, or a metav1.LabelSelector, in the syntax of -l.
-std::string SelectorText(const JsonValue& selector) {
-  std::vector<std::string> terms;
-  for (const JsonValue* labels : {&selector, &MemberOf(selector, "matchLabels")}) {
-    for (const auto& [key, value] : labels->entries()) {
-      if (value.is_string()) terms.push_back(absl::StrCat(key, "=", value.text()));
-    }
-  }
-  for (const JsonValue& term : MemberOf(selector, "matchExpressions").items()) {
-    const std::string& relation = term.TextOf("operator");
-    std::vector<std::string> values;
-    for (const JsonValue& value : MemberOf(term, "values").items()) values.push_back(value.text());
-    terms.push_back(values.empty()
-                        ? absl::StrCat(relation == "Exists" ? "" : "!", term.TextOf("key"))
-                        : absl::StrCat(term.TextOf("key"), relation == "In" ? " in (" : " notin (",
-                                       absl::StrJoin(values, ","), ")"));
-  }
-  return absl::StrJoin(terms, ",");
-}
-
-}  // namespace
 
 absl::StatusOr<JsonValue> PodOf(Session& session, const std::string& what) {
   Selection selection;
@@ -101,31 +78,6 @@ absl::Status Logs(const Common& common, const LogsOptions& options) {
     std::cout << std::string(data) << std::flush;
     return true;
   });
-}
-
-absl::Status Run(const Common& common, const RunOptions& options) {
-  SKIFF_ASSIGN_OR_RETURN(Session session, Session::Open(common));
-  corev1::Pod pod;
-  pod.mutable_metadata()->set_name(options.name);
-  (*pod.mutable_metadata()->mutable_labels())["run"] = options.name;
-  pod.mutable_spec()->set_restart_policy(options.restart);
-  if (!options.runtime_class.empty()) {
-    pod.mutable_spec()->set_runtime_class_name(options.runtime_class);
-  }
-  corev1::Container* container = pod.mutable_spec()->add_containers();
-  container->set_name(options.name);
-  container->set_image(options.image);
-  for (const std::string& word : options.command) container->add_command(word);
-  std::string json;
-  api::JsonOptions encoding;
-  encoding.kind = "Pod";
-  encoding.api_version = "v1";
-  api::EncodeJson(pod, encoding, &json);
-  const std::string path =
-      absl::StrCat("/api/v1/namespaces/", Escape(session.name_space()), "/pods");
-  SKIFF_RETURN_IF_ERROR(session.client().Call("POST", path, json).status());
-  std::cout << "pod/" << options.name << " created\n";
-  return absl::OkStatus();
 }
 
 absl::Status Check() {

@@ -132,15 +132,6 @@ struct WaitOptions {
 };
 absl::Status Wait(const Common& common, const WaitOptions& options);
 
-struct RunOptions {
-  std::string name;
-  std::string image;
-  std::vector<std::string> command;
-  std::string restart = "Always";
-  std::string runtime_class;
-};
-absl::Status Run(const Common& common, const RunOptions& options);
-
 // Prints what the host allows; an error if something is missing.
 absl::Status Check();
 

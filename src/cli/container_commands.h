@@ -17,6 +17,7 @@ struct ExecOptions {
   std::vector<std::string> command;
   bool input = false;
   bool terminal = false;
+  bool attach = false;  // To the container's own streams, without a command.
 };
 // Returns the command's exit code.
 absl::StatusOr<int> Exec(const Common& common, const ExecOptions& options);

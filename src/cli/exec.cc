@@ -15,7 +15,7 @@
 namespace skiff::cli {
 
 absl::StatusOr<int> Exec(const Common& common, const ExecOptions& options) {
-  if (options.command.empty()) {
+  if (options.command.empty() && !options.attach) {
     return absl::InvalidArgumentError(
         "there is no command: use skiff exec POD -- COMMAND [ARG...]");
   }

@@ -43,7 +43,8 @@ absl::StatusOr<ExecChannels> ExecChannels::Open(Session& session, const api::Jso
                                                 const ExecDescriptors& descriptors) {
   std::string path = absl::StrCat("/api/v1/namespaces/", Escape(session.name_space()), "/pods/",
                                   Escape(MemberOf(pod, "metadata").TextOf("name")),
-                                  "/exec?stdout=true&container=", Escape(container));
+                                  command.empty() ? "/attach" : "/exec",
+                                  "?stdout=true&container=", Escape(container));
   if (descriptors.input >= 0) path += "&stdin=true";
   if (descriptors.error >= 0) path += "&stderr=true";
   if (descriptors.terminal >= 0) path += "&tty=true";

@@ -23,7 +23,7 @@ struct ExecDescriptors {
 
 class ExecChannels {
  public:
-  // `pod` is the pod's object.
+  // `pod` is the pod's object. An empty command attaches to the container.
   static absl::StatusOr<ExecChannels> Open(Session& session, const api::JsonValue& pod,
                                            const std::string& container,
                                            const std::vector<std::string>& command,

@@ -8,11 +8,13 @@
 #include "cli/compose/compose.h"
 #include "cli/container_commands.h"
 #include "cli/dashboard.h"
+#include "cli/describe.h"
 #include "cli/envtest.h"
 #include "cli/images.h"
 #include "cli/node.h"
 #include "cli/recovery.h"
 #include "cli/reference.h"
+#include "cli/run_pod.h"
 
 namespace {
 
@@ -38,7 +40,9 @@ struct Arguments {
   skiff::cli::LogsOptions logs;
   skiff::cli::ExecOptions exec;
   skiff::cli::CopyOptions copy;
-  skiff::cli::RunOptions run;
+  skiff::cli::RunPodOptions run;
+  skiff::cli::Selection describe;
+  bool show_events = true;
   skiff::cli::Selection apply;
   skiff::cli::DeleteOptions del;
   skiff::cli::WaitOptions wait;
@@ -331,6 +335,13 @@ void AddObjects(CLI::App& app, Arguments& args) {
   get->add_flag("-w,--watch", args.get.watch, "Then go on with every change, in JSON");
   get->callback([&args] { args.result = Report(skiff::cli::Get(args.common, args.get)); });
 
+  CLI::App* describe = AddClient(app, args, "describe", "Show objects with their pods and events");
+  AddSelection(describe, &args.describe);
+  describe->add_flag("--show-events", args.show_events, "With =false, leave the events out");
+  describe->callback([&args] {
+    args.result = Report(skiff::cli::Describe(args.common, args.describe, args.show_events));
+  });
+
   CLI::App* del = AddClient(app, args, "delete", "Delete objects");
   AddSelection(del, &args.del.selection);
   del->add_flag("--all", args.del.selection.all, "Every object of the kind in the namespace");
@@ -393,8 +404,18 @@ void AddPods(CLI::App& app, Arguments& args) {
   CLI::App* run = AddClient(app, args, "run", "Run one pod: run hello --image web:v1 -- CMD");
   run->add_option("name", args.run.name, "Its name (required)");
   run->add_option("--image", args.run.image, "What it runs");
-  run->add_option("--restart", args.run.restart, "Always, OnFailure or Never");
+  run->add_option("--restart", args.run.restart,
+                  "Always (default), OnFailure or Never (with --rm)");
   run->add_option("--runtime-class", args.run.runtime_class, "linux, process or fake");
+  run->add_option("--env", args.run.env, "NAME=VALUE; may be repeated")->allow_extra_args(false);
+  run->add_option("-l,--labels", args.run.labels, "KEY=VALUE,...; default: run=NAME");
+  run->add_flag("--attach", args.run.attach, "Print its output, and exit with its exit code");
+  run->add_flag("-i,--stdin", args.run.input, "Attach, and pass standard input to it");
+  run->add_flag("-t,--tty", args.run.terminal, "With -i: give it a terminal");
+  run->add_flag("--rm", args.run.remove, "Delete the attached pod at the end");
+  run->add_flag("-q,--quiet", args.run.quiet, "Print no messages besides errors");
+  run->add_option("--pod-running-timeout", args.run.running_timeout,
+                  "How long an attached pod may take to start");
   run->add_option("words", args.run.command, "After --: the command instead of the image's");
   run->add_flag("--command")
       ->description("Accepted as in kubectl; the words after -- are always the command");
@@ -403,7 +424,8 @@ void AddPods(CLI::App& app, Arguments& args) {
       (args.run.name.empty() ? args.run.name : args.run.command.emplace_back()) = word;
     }
     if (args.run.name.empty()) throw CLI::RequiredError("name");
-    args.result = Report(skiff::cli::Run(args.common, args.run));
+    const absl::StatusOr<int> exit_code = skiff::cli::RunPod(args.common, args.run);
+    args.result = exit_code.ok() ? *exit_code : Report(exit_code.status());
   });
 }
 

@@ -248,6 +248,25 @@ absl::StatusOr<std::vector<Target>> SelectObjects(Session& session, const Select
   return out;
 }
 
+std::string SelectorText(const JsonValue& selector) {
+  std::vector<std::string> terms;
+  for (const JsonValue* labels : {&selector, &MemberOf(selector, "matchLabels")}) {
+    for (const auto& [key, value] : labels->entries()) {
+      if (value.is_string()) terms.push_back(absl::StrCat(key, "=", value.text()));
+    }
+  }
+  for (const JsonValue& term : MemberOf(selector, "matchExpressions").items()) {
+    const std::string& relation = term.TextOf("operator");
+    std::vector<std::string> values;
+    for (const JsonValue& value : MemberOf(term, "values").items()) values.push_back(value.text());
+    terms.push_back(values.empty()
+                        ? absl::StrCat(relation == "Exists" ? "" : "!", term.TextOf("key"))
+                        : absl::StrCat(term.TextOf("key"), relation == "In" ? " in (" : " notin (",
+                                       absl::StrJoin(values, ","), ")"));
+  }
+  return absl::StrJoin(terms, ",");
+}
+
 std::string SelectorQuery(const Selection& selection, const std::string& name) {
   std::vector<std::string> parts;
   if (!selection.selector.empty()) parts.push_back("labelSelector=" + Escape(selection.selector));

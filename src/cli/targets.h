@@ -46,6 +46,9 @@ absl::StatusOr<std::vector<Target>> SelectObjects(
     Session& session, const Selection& selection, absl::string_view verb,
     std::vector<absl::Status>* unknown_kinds = nullptr);
 
+// A Service's map of labels, or a metav1.LabelSelector, in the syntax of -l.
+std::string SelectorText(const api::JsonValue& selector);
+
 // "labelSelector=…&fieldSelector=…" for the selection, narrowed to `name` unless that is empty.
 std::string SelectorQuery(const Selection& selection, const std::string& name = "");
 

@@ -189,7 +189,7 @@ class Commands(unittest.TestCase):
                 ("wait", "cm/a", "--for=delete", "--timeout=5 minutes"): "not a duration",
                 ("wait", "cm/a", "--for=jsonpath={.a[*]}=1"): "jsonpath",
                 ("run", "--image=a"): "name is required",
-                ("describe", "cm"): 'unknown command "describe" for "skiff"'}.items():
+                ("explain", "cm"): 'unknown command "explain" for "skiff"'}.items():
             self.assertIn(message, self.error(*words), words)
         self.ok("get", "cm", "a")
 
