@@ -1,74 +1,73 @@
-"""A FastAPI back end that runs each task as a Job. README.md in this folder shows how to use it."""
+"""A FastAPI service that runs uploaded Python scripts in containers. See README.md."""
 import contextlib
 import os
 from collections.abc import AsyncIterator
 
 import skiff
 import skiff.aio
-from fastapi import FastAPI, Query, Request
-from fastapi.responses import JSONResponse, StreamingResponse
+from fastapi import FastAPI, HTTPException, Request, Response, UploadFile
+from fastapi.responses import JSONResponse
 
-COUNT = 'trap "exit 143" TERM; for i in $(seq "$STEPS"); do echo "step $i"; sleep 0.1; done'
-IMAGE = os.environ.get("BACKEND_IMAGE")  # Without an image, the task is a process of the node.
+IMAGE = skiff.Image.from_registry(os.environ.get("BACKEND_IMAGE", "python:3.12-slim")).pip_install(
+    os.environ.get("BACKEND_PACKAGE", "tabulate"), index_url=os.environ.get("BACKEND_INDEX_URL"))
+cluster = skiff.aio.Cluster(data_dir=os.environ.get("BACKEND_DATA", "data"))
 
 
 @contextlib.asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    # This is the only line that differs between an embedded cluster and a shared one.
-    cluster = skiff.aio.connect() if os.environ.get("BACKEND_CONNECT") else skiff.aio.Cluster()
-    async with cluster as app.state.cluster:
+    await cluster
+    try:
+        app.state.image = await cluster.build_image(IMAGE)  # Later starts find it in the cache.
+        app.state.queue = await cluster.queue("scripts", max_running=4)
         yield
+    finally:
+        await cluster.close(stop_pods=False)  # Scripts keep running while the service restarts.
 
 
 app = FastAPI()
 app.router.lifespan_context = lifespan  # FastAPI(lifespan=...) needs FastAPI 0.93.
 
 
-def cluster() -> skiff.aio.Client:
-    opened: skiff.aio.Client = app.state.cluster
-    return opened
-
-
 async def skiff_error(_: Request, error: Exception) -> JSONResponse:
-    return JSONResponse({"detail": str(error)},
-                        404 if isinstance(error, skiff.NotFoundError) else 503)
+    codes: dict[type, int] = {skiff.InvalidError: 400, skiff.NotFoundError: 404}
+    return JSONResponse({"detail": str(error)}, codes.get(type(error), 503))
 
 
 app.add_exception_handler(skiff.SkiffError, skiff_error)
 
 
-def task(identifier: str) -> skiff.aio.Job:
-    """The prefix keeps callers away from the other Jobs of a shared cluster."""
-    return cluster().job(f"task-{identifier}")
+@app.post("/jobs", status_code=201)
+async def submit(script: UploadFile, data: UploadFile, user: str = "") -> dict[str, object]:
+    job = await cluster.run(
+        app.state.image, ["python3", "-u", "script.py"], name=f"job-{os.urandom(16).hex()}",
+        files={"script.py": script.file, "input": data.file}, outputs=["output"],
+        cpu=0.25, memory="256Mi", disk="256Mi", pids=64, run_timeout=300,
+        network=False, user=1000, user_namespace=True, strict=True,
+        queue="scripts", queue_user=user, ttl=3600)
+    return {"id": job.name}
 
 
-def describe(result: skiff.JobResult | None) -> dict[str, object]:
-    if result is None:
-        return {"state": "running"}
-    return {"state": "succeeded" if result.succeeded else "failed", "reason": result.reason}
+@app.get("/jobs/{name}")
+async def status(name: str, wait: bool = False) -> dict[str, object]:
+    job = cluster.job(name)
+    if not wait and await job.poll() is None:
+        position = await app.state.queue.position(job)
+        return {"state": "queued", "position": position} if position else {"state": "running"}
+    result = await job.result()
+    return {"state": "succeeded" if result.succeeded else "failed", "cause": result.cause,
+            "message": result.message, "stdout": result.stdout[-65536:].decode(errors="replace"),
+            "stderr": result.stderr[-65536:].decode(errors="replace")}
 
 
-@app.post("/tasks", status_code=201)
-async def submit(steps: int = Query(10, ge=1, le=10000)) -> dict[str, object]:
-    identifier = os.urandom(8).hex()
-    await cluster().run(IMAGE, COUNT, env={"STEPS": str(steps)}, memory="64Mi", timeout=3600,
-                        name=task(identifier).name)
-    return {"id": identifier}
+@app.get("/jobs/{name}/output")
+async def output(name: str) -> Response:
+    result = await cluster.job(name).result(logs=False)
+    if "output" not in result.files:
+        raise HTTPException(404, f"no output file: {result.file_errors.get('output')}")
+    return Response(result.files["output"], media_type="application/octet-stream")
 
 
-@app.get("/tasks/{identifier}")
-async def status(identifier: str, wait: bool = False) -> dict[str, object]:
-    job = task(identifier)
-    return describe(await job.wait() if wait else await job.poll())
-
-
-@app.get("/tasks/{identifier}/logs")
-async def logs(identifier: str) -> StreamingResponse:
-    job = task(identifier)
-    await job.poll()  # Raises NotFoundError before the response has begun.
-    return StreamingResponse(job.follow_logs(), media_type="text/plain")
-
-
-@app.delete("/tasks/{identifier}")
-async def cancel(identifier: str) -> dict[str, object]:
-    return describe(await task(identifier).cancel())
+@app.delete("/jobs/{name}")
+async def cancel(name: str) -> dict[str, object]:
+    await cluster.job(name).cancel()
+    return await status(name)

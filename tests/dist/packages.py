@@ -58,7 +58,7 @@ python3 -m venv ~/venv
 ~/venv/bin/pip install --quiet --no-index --find-links /wheels /skiff_k8s-*.whl fastapi uvicorn
 cd /copy/tests/examples
 export PYTHONPATH=/copy/tests
-SKIFF_INSTALLED=1 SKIFF_BINARY=~/venv/bin/skiff ~/venv/bin/python -B -m unittest -v backend_test
+SKIFF_INSTALLED=1 SKIFF_BINARY=~/venv/bin/skiff ~/venv/bin/python -B -m unittest -v tasks_test
 """
 
 
@@ -176,9 +176,9 @@ class DebTest(PackageTest):
 class WheelTest(PackageTest):
     def run_backend(self, prefix):
         self.make_root("python", package("*.whl"), roots.WHEELS)
-        shutil.copytree(ROOT / "examples/backend", self.root / "copy/examples/backend")
+        shutil.copytree(ROOT / "examples/tasks", self.root / "copy/examples/tasks")
         (self.root / "copy/tests/examples").mkdir(parents=True)
-        shutil.copy(ROOT / "tests/examples/backend_test.py", self.root / "copy/tests/examples")
+        shutil.copy(ROOT / "tests/examples/tasks_test.py", self.root / "copy/tests/examples")
         shutil.copytree(ROOT / "tests/support", self.root / "copy/tests/support")
         (self.root / "backend.sh").write_text(BACKEND)
         printed = self.inside(f"""

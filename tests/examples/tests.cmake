@@ -44,7 +44,7 @@ endif()
 skiff_script_tests(examples SKIP_RETURN_CODE 77)
 set_property(TEST examples/experiments_test APPEND PROPERTY ENVIRONMENT
   PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/experiments)
-set_tests_properties(examples/experiments_test PROPERTIES TIMEOUT 400)
+set_tests_properties(examples/backend_test examples/experiments_test PROPERTIES TIMEOUT 400)
 add_test(NAME examples/self_hosted COMMAND ${says} --root "none of the 5 pods was restarted"
   sh ${CMAKE_SOURCE_DIR}/examples/self-hosted/demo.sh $<TARGET_FILE:skiff>)
 set_tests_properties(examples/self_hosted PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)

@@ -69,7 +69,7 @@ class WheelTest(unittest.TestCase):
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_the_example_back_end_runs(self):
-        output(self.python, "-B", ROOT / "tests/examples/backend_test.py", SKIFF_INSTALLED="1",
+        output(self.python, "-B", ROOT / "tests/examples/tasks_test.py", SKIFF_INSTALLED="1",
                SKIFF_BINARY=str(self.python.with_name("skiff")), PYTHONPATH=str(ROOT / "tests"))
 
 

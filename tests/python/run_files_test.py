@@ -64,6 +64,12 @@ class ContainerTest(real_pods.RealPodTest):
                              user_namespace=True, strict=True, disk="16Mi")
         self.assertEqual((result.output, result.files), (b"7\nlo\n", {"out": b"ab"}), result)
 
+    def test_an_image_definition_is_built_first(self):
+        image = skiff.Image.from_registry(IMAGE).run("echo built > /note")
+        self.assertEqual(self.result(["cat", "/note"], image).stdout, b"built\n")
+        result, = self.cluster.map("cat $1", ["/note"], image=image)
+        self.assertEqual(result.value, b"built\n")
+
     def test_inputs_leave_the_rest_of_the_image_visible(self):
         result = self.result("cat seed more /etc/passwd; pwd; echo v > /empty/v", "volume:v1",
                              workdir="/seeded", files={"more": "more\n", "/etc/passwd": "mine\n"},
