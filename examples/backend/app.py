@@ -70,4 +70,5 @@ async def output(name: str) -> Response:
 @app.delete("/jobs/{name}")
 async def cancel(name: str) -> dict[str, object]:
     await cluster.job(name).cancel()
-    return await status(name)
+    ended: dict[str, object] = await status(name)
+    return ended

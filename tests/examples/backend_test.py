@@ -36,7 +36,8 @@ def write_wheel(directory):
     with zipfile.ZipFile(directory / "shout-1.0-py3-none-any.whl", "w") as wheel:
         wheel.writestr("shout.py", "loud = str.upper\n")
         for name, text in (("METADATA", "Metadata-Version: 2.1\nName: shout\nVersion: 1.0\n"),
-                           ("WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n"), ("RECORD", "")):
+                           ("WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n"),
+                           ("RECORD", "")):
             wheel.writestr(f"shout-1.0.dist-info/{name}", text)
 
 
