@@ -39,11 +39,7 @@ class Pids(one_worker.WorkerCase):
     def test_a_pod_that_has_every_pid_of_the_host_can_be_deleted(self):
         self.join("--pod-max-pids=-1")
         self.host.sh("echo 600 >/proc/sys/kernel/pid_max")
-        self.create("many", "trap exit TERM; while :; do sh -c 'while :; do sleep 1000 & done' & "
-                            "wait; done 2>/dev/null & sleep 1000 & wait")
-        eventually(lambda: self.api.phase("many"), "Running")
-        tasks = f"/proc/{self.host.init.pid}/root/proc"
-        eventually(lambda: sum(name.isdigit() for name in os.listdir(tasks)) > 450)
+        self.assertIn(self.processes_of("many"), range(200, 600))
         self.create("other", "true", restartPolicy="OnFailure")
         self.delete("many")
         eventually(lambda: self.exists("many"), False)

@@ -24,7 +24,6 @@ from .results import JobOutput, JobResult, MapResult
 
 if TYPE_CHECKING:
     from .client import Client
-    from .images import Image
     from .streams import Event
 
 Task = Union[Callable[[Any], Any], str, Sequence[str]]
@@ -163,9 +162,6 @@ class Map:
 
     async def results(self, items: Items, ordered: bool) -> AsyncGenerator[MapResult, None]:
         self._image = await reference_of(self._client, self._io, self._given_image, self._namespace)
-        if self._given_image is not None:
-            self._image = await reference_of(self._client, self._io, self._given_image,
-                                             self._namespace)
         await self._io.call(self._prepare)
         source, taken, yielded, more = _each(items), 0, 0, True
         done: dict[int, MapResult] = {}

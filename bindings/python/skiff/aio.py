@@ -224,8 +224,6 @@ class Client(_Opened):
                   queue_user: str | None = None) -> Job:
         options = _run.keywords(locals())
         image = await _image_builds.reference_of(self.sync, self._io, image, namespace)
-        if isinstance(image, Image):
-            image = await self.build_image(image, namespace=namespace)
         job = await self._io.call(functools.partial(self.sync.run, image, command, **options))
         return self.job(job.name, job.namespace)
 

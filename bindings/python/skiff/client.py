@@ -169,8 +169,6 @@ class Client(Backend):
         may have MAX_INPUT_BYTES. `outputs` names files and directories for `Job.result().files`."""
         options = _run.keywords(locals())
         image = complete(_image_builds.reference_of(self, IO(), image, namespace))
-        if isinstance(image, Image):
-            image = self.build_image(image, namespace=namespace)
         requests = _run.plan(self, image, command, options)
         return self.job(_run.submit(self, requests, namespace)["name"], namespace)
 
