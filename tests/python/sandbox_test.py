@@ -76,10 +76,12 @@ class Embedded(CommandCases, FileCases, LifeCases, unittest.TestCase):
     def test_it_is_isolated_by_default(self):
         self.assertNotEqual(self.output("cat /proc/self/uid_map").split()[1], "0")
         self.assertEqual(self.output("ls /sys/class/net"), "lo\n")
-        self.assertNotIn("KUBERNETES", self.output("env"))
         with self.assertRaises(FileNotFoundError):
             self.box.stat("/var/run/secrets")
+        CLUSTER.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "billing"},
+                        "spec": {"ports": [{"port": 80}]}})
         box = self.sandbox(disk="8Mi", pids=8)
+        self.assertNotIn(b"BILLING", box.exec(["env"]).stdout)
         with self.assertRaisesRegex(skiff.ExhaustedError, "No space"):
             box.write_file("/big", bytes(9 << 20))
         box.remove("/big")

@@ -89,6 +89,10 @@ class Hosts(unittest.TestCase):
         self.run_as_user("Processes", "Containers", "SquashedOwners", "HostNetwork", "Program",
                          "NoNetwork")
 
+    def test_sandboxes(self):
+        self.run_as_user("Sandboxes")
+        self.run_as_user("Sandboxes", subordinate=True, cgroup=self.delegate_cgroup())
+
     def test_image_builds(self):
         self.run_as_user("Builds")
         self.run_as_user("Builds", subordinate=True)

@@ -199,6 +199,24 @@ class Containers(Case):
                      timeout=PATIENCE)
 
 
+class Sandboxes(Case):
+    def test_commands_and_files_work_once_strict_is_off(self):
+        self.open()
+        with self.assertRaisesRegex(skiff.SandboxEndedError, "run Skiff as root"):
+            self.cluster.sandbox(IMAGE)
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", skiff.HostLimitationWarning)
+            with self.cluster.sandbox(IMAGE, strict=False) as box:
+                box.write_file("/work/in", "file ")
+                self.assertEqual(box.exec("cat /work/in -", input="input").stdout, b"file input")
+                self.assertTrue(box.exec("sleep 4001 & sleep 4002", timeout=0.3).timed_out)
+                eventually(lambda: b"400" not in box.exec(["busybox", "ps"]).stdout)
+                started = box.start(["busybox", "tty"], background=True, terminal=True)
+                self.assertIn(b"/dev/pts/", box.attach(started.id).wait(PATIENCE).stdout)
+                with self.assertRaises(ConnectionRefusedError):
+                    box.connect(80)
+
+
 class Pulls(Case):
     def test_an_image_comes_from_a_registry(self):
         port = 5000  # The network namespace is the test's own.

@@ -1,5 +1,6 @@
 """A cluster for the outside suites, with an image made of this machine's Debian packages."""
 
+import glob
 import io
 import os
 import subprocess
@@ -25,7 +26,8 @@ def package_files():
         "apt-cache", "depends", "--recurse", "--installed", "--important", *PACKAGES))
     paths = {os.path.join(os.path.realpath(os.path.dirname(path)), os.path.basename(path))
              for path in lines_of("dpkg-query", "-L", *needed) if path.startswith("/")}
-    generated = {entry.path for entry in os.scandir("/etc/pam.d")}
+    generated = {*glob.glob("/etc/pam.d/*"),
+                 *glob.glob("/usr/lib/python3.*/**/*.pyc", recursive=True)}
     return sorted(path for path in paths | generated | {"/bin", "/lib", "/lib64", "/sbin"}
                   if os.path.lexists(path) and path != "/." and not path.startswith(LEFT_OUT))
 
