@@ -25,6 +25,7 @@
 #include "base/rng.h"
 #include "tests/fuzz/coverage.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/network.h"
 
 namespace skiff::fuzz {
 namespace {
@@ -41,10 +42,20 @@ struct Target {
   const char* fixtures;  // What Kubernetes wrote is a corpus, too: tests/api/fixtures/*.
 };
 constexpr Target kTargets[] = {
-    {"json", Json, ".json"},   {"protobuf", Protobuf, ".pb"}, {"yaml", Yaml, ".yaml"},
-    {"patch", Patch, nullptr}, {"apply", Apply, nullptr},     {"text", Text, nullptr},
-    {"cel", Cel, nullptr},     {"http", Http, nullptr},       {"websocket", WebSocket, nullptr},
-    {"spdy", Spdy, nullptr},   {"compose", Compose, nullptr},
+    {"json", Json, ".json"},
+    {"protobuf", Protobuf, ".pb"},
+    {"yaml", Yaml, ".yaml"},
+    {"patch", Patch, nullptr},
+    {"apply", Apply, nullptr},
+    {"text", Text, nullptr},
+    {"cel", Cel, nullptr},
+    {"http", Http, nullptr},
+    {"websocket", WebSocket, nullptr},
+    {"spdy", Spdy, nullptr},
+    {"compose", Compose, nullptr},
+    {"ingress1", IngressHttp1, nullptr},
+    {"ingress2", IngressHttp2, nullptr},
+    {"dns", Dns, nullptr},
 };
 
 // What runs, for the handler of signals, which may do little more than write.
