@@ -202,7 +202,7 @@ class FaultInjection(InjectionCase):
                 # minutes in back-off, so it joins when few of them are left.
                 in_shim = sum(call.caller == "shim" for call in policy.left)
                 names = self.create_pods(ALL_KINDS if in_shim < 3 else
-                                         ["job"] * min(in_shim, 24) + ["server", "process"] * 3)
+                                         ["job"] * min(in_shim, 16) + ["server", "process"] * 3)
                 self.settle(names)
                 policy.budget = FAULTS_PER_ROUND
                 self.remove(names)

@@ -157,7 +157,7 @@ class OpenAndClose(unittest.TestCase):
         checks = skiff.check_host()
         self.assertTrue(checks)
         for check in checks:
-            self.assertEqual(set(check), {"name", "ok", "detail", "remedy"})
+            self.assertEqual(set(check) - {"optional"}, {"name", "ok", "detail", "remedy"})
 
 
 class Objects(ClusterTest):

@@ -185,7 +185,9 @@ class Gunicorn(unittest.TestCase):
         self.signal_group(successor, signal.SIGINT)
         self.assertEqual(successor.wait(PATIENCE), 0)
         socket.create_server(("127.0.0.1", 6443)).close()
-        self.assertNotRegex((self.directory / "log").read_text(), "signal [0-9]|Traceback|TIMEOUT")
+        # The master's own SIGINT, SIGQUIT or SIGTERM ends a worker that has no handlers yet.
+        self.assertNotRegex((self.directory / "log").read_text(),
+                            r"signal (?!(2|3|15)\b)[0-9]|Traceback|TIMEOUT")
 
 
 if __name__ == "__main__":

@@ -9,7 +9,6 @@
 from . import errors as errors
 from ._library import lib as _lib
 from ._run import MAX_INPUT_BYTES
-from ._sandbox_library import SandboxEndedError
 from .client import Client, Job, connect
 from .cluster import Cluster, ContainerResult, JobResult, check_host
 from .dashboard import Dashboard
@@ -17,7 +16,7 @@ from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
                      Review, Runtime, admission, controller)
 from .harness import SavedCluster
-from .images import Image, ImageBuildError
+from .images import Image
 from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
@@ -38,15 +37,16 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
            "HostLimitation", "HostLimitationWarning",
-           "Image", "ImageBuildError",
+           "Image",
            "Worker", "create_join_token", "JoinToken", "list_join_tokens", "revoke_join_token",
            "Queue", "QueueStatus",
            "Audit", "Dashboard", "Datastore",
            "Client", "ExecResult", "Job", "JobOutput", "connect",
            "MAX_INPUT_BYTES", "MapResult",
            "BackgroundCommand", "Command", "CommandExit", "CommandResult", "FileInfo", "Output",
-           "Sandbox", "SandboxEndedError",
+           "Sandbox",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",
-           "DataLossError", "UnsupportedError", "InternalError"]
+           "DataLossError", "UnsupportedError", "InternalError", "ImageBuildError",
+           "SandboxEndedError"]

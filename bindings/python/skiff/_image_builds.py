@@ -9,7 +9,8 @@ from . import errors
 from ._backend import Backend, Stream
 from ._io import IO
 from ._library import Deadline
-from .images import Image, ImageBuildError
+from .errors import ImageBuildError
+from .images import Image
 
 Reference = TypeVar("Reference", bound=Optional[str])
 Progress = Callable[[str], object]

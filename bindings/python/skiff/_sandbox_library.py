@@ -16,10 +16,6 @@ from ._backend import Object
 from ._library import Handle, lib, take
 
 
-class SandboxEndedError(errors.ConflictError):
-    """The sandbox has ended, with its files and commands. The message says why."""
-
-
 class CommandEvent(ctypes.Structure):
     """skiff_command_event, with the fields of its skiff_command_exit."""
 
@@ -75,7 +71,7 @@ def _os_error_class(code: int, number: int) -> type[Any]:
 def specific(error: errors.SkiffError) -> errors.SkiffError:
     """Returns a file's error as one that is also FileNotFoundError, PermissionError and so on."""
     if error.reason == "SandboxEnded":
-        return SandboxEndedError(str(error), error.status)
+        return errors.SandboxEndedError(str(error), error.status)
     number = getattr(errno, error.reason, None)
     if not isinstance(number, int):
         return error

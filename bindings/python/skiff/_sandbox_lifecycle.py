@@ -11,7 +11,7 @@ from ._backend import Object, failure, name_selector
 from ._image_builds import reference_of
 from ._io import IO
 from ._library import Deadline
-from ._sandbox_library import SandboxEndedError, manifest, milliseconds, options, why_starting
+from ._sandbox_library import manifest, milliseconds, options, why_starting
 from .images import Image
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ async def find(client: Client, io: IO, name: str, namespace: str, deadline: Dead
             if event is None:
                 raise failure(errors.TimeoutError, 504, "Timeout", f"timed out: {waiting}")
             if event.type == "DELETED":
-                raise failure(SandboxEndedError, 409, "SandboxEnded",
+                raise failure(errors.SandboxEndedError, 409, "SandboxEnded",
                               f"sandbox {name} has ended: its pod was deleted")
             pod = event.object
         return pod

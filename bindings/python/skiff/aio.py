@@ -33,7 +33,7 @@ from .results import ExecResult, JobOutput, JobResult, MapResult
 from .streams import Event
 
 if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
+    from typing_extensions import Self
 
     from ._map import Items, Task
 
@@ -267,9 +267,22 @@ class Client(_Opened):
                   timeout: float | None = None) -> AsyncGenerator[JobResult, None]:
         return self._operations.wait_jobs([*names], namespace, Deadline(timeout))
 
-    def sandbox(self, image: str | Image, **options: Unpack[SandboxOptions]) -> OpeningSandbox:
+    def sandbox(self, image: str | Image, *, name: str | None = None, namespace: str = "",
+                env: Mapping[str, str] | None = None, working_dir: str | None = None,
+                user: int | str | None = None, cpu: float | str | None = None,
+                memory: int | str | None = None, disk: int | str | None = None,
+                pids: int | None = 512, network: bool = False, user_namespace: bool = True,
+                strict: bool = True, lifetime: float | None = 3600,
+                start_timeout: float | None = START_TIMEOUT,
+                labels: Mapping[str, str] | None = None,
+                pod_patch: Object | None = None) -> OpeningSandbox:
+        given = SandboxOptions(
+            name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
+            memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
+            strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
+            pod_patch=pod_patch)
         return OpeningSandbox(self.sync, self._io, functools.partial(
-            _sandbox_lifecycle.create, self.sync, self._io, image, options))
+            _sandbox_lifecycle.create, self.sync, self._io, image, given))
 
     def find_sandbox(self, name: str, namespace: str = "",
                      timeout: float | None = START_TIMEOUT) -> OpeningSandbox:

@@ -40,7 +40,16 @@ def _make_classes() -> dict[int, type[SkiffError]]:
 
 BY_CODE = _make_classes()
 globals().update({cls.__name__: cls for cls in BY_CODE.values()})
-__all__ = ["SkiffError", *(cls.__name__ for cls in BY_CODE.values())]
+__all__ = ["SkiffError", *(cls.__name__ for cls in BY_CODE.values()), "ImageBuildError",
+           "SandboxEndedError"]
+
+
+class ImageBuildError(globals()["ConflictError"]):
+    """A step failed. The message has the step, its command and the end of its output."""
+
+
+class SandboxEndedError(globals()["ConflictError"]):
+    """The sandbox has ended, with its files and commands. The message says why."""
 
 
 def of(code: int, error: ctypes.c_void_p) -> SkiffError:

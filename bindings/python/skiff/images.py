@@ -11,10 +11,6 @@ from . import errors
 from ._manifests import command_words
 
 
-class ImageBuildError(errors.ConflictError):
-    """A step failed. The message has the step, its command and the end of its output."""
-
-
 def _names(what: str, given: Iterable[str | Iterable[str]]) -> list[str]:
     """Flattens names and lists of names."""
     names: list[str] = []
