@@ -8,6 +8,8 @@ namespace skiff::node {
 namespace {
 
 constexpr char kStopping[] = "the node is stopping";
+// A request that comes just after a restart waits until the node has listed its pods.
+constexpr absl::Duration kPodListPoll = absl::Milliseconds(10);
 
 void Refuse(Executor* reply_on, ProcessStarted started, absl::Status why) {
   reply_on->Post([started = std::move(started), why = std::move(why)]() mutable {
@@ -66,6 +68,16 @@ void Node::OpenProcess(const std::string& pod_namespace, const std::string& pod_
     if (!*alive || !running_) {
       return Refuse(reply_on, std::move(started), absl::UnavailableError(kStopping));
     }
+    if (!pods_informer_.synced() && uv_loop_ != nullptr) {
+      loop_->PostAfter(
+          kPodListPoll, [=, this, sink = std::move(sink), started = std::move(started)]() mutable {
+            if (!*alive)
+              return Refuse(reply_on, std::move(started), absl::UnavailableError(kStopping));
+            OpenProcess(pod_namespace, pod_name, container, request, reply_on, std::move(sink),
+                        std::move(started));
+          });
+      return;
+    }
     const auto found = FindByName(pod_namespace, pod_name);
     if (!found.ok()) return Refuse(reply_on, std::move(started), found.status());
     const PodPtr& pod = *found;
@@ -89,6 +101,16 @@ void Node::OpenPort(const std::string& pod_namespace, const std::string& pod_nam
                sink = std::move(sink), started = std::move(started)]() mutable {
     if (!*alive || !running_) {
       return Refuse(reply_on, std::move(started), absl::UnavailableError(kStopping));
+    }
+    if (!pods_informer_.synced() && uv_loop_ != nullptr) {
+      loop_->PostAfter(
+          kPodListPoll, [=, this, sink = std::move(sink), started = std::move(started)]() mutable {
+            if (!*alive)
+              return Refuse(reply_on, std::move(started), absl::UnavailableError(kStopping));
+            OpenPort(pod_namespace, pod_name, port, side, reply_on, std::move(sink),
+                     std::move(started));
+          });
+      return;
     }
     const auto found = FindByName(pod_namespace, pod_name);
     if (!found.ok()) return Refuse(reply_on, std::move(started), found.status());
