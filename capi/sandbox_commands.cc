@@ -37,8 +37,9 @@ JsonValue BackgroundCommandJson(const skiff::BackgroundCommand& command) {
 
 absl::Status HandOverCommand(absl::StatusOr<std::unique_ptr<skiff::SandboxCommand>> opened,
                              skiff_command** out) {
-  if (opened.ok()) *out = new skiff_command{*std::move(opened)};
-  return opened.status();
+  if (!opened.ok()) return opened.status();
+  *out = new skiff_command{*std::move(opened)};
+  return absl::OkStatus();
 }
 
 template <typename Call>

@@ -14,6 +14,10 @@ KERNEL = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
 
 
 class Pids(one_worker.WorkerCase):
+    def join(self, *flags):
+        # PID pressure counts the whole machine's tasks against the small pid_max of the test.
+        super().join("--eviction-hard", "none", *flags)
+
     def processes_of(self, name, **more):
         self.create(name, FORK.format(name), **more)
         eventually((self.shared / f"{name}.done").exists)
