@@ -63,8 +63,9 @@ class CallbackLink final : public skiff::cluster::SandboxLink {
 
 absl::Status HandOverSandbox(absl::StatusOr<std::unique_ptr<skiff::Sandbox>> opened,
                              skiff_sandbox** out) {
-  if (opened.ok()) *out = new skiff_sandbox{*std::move(opened)};
-  return opened.status();
+  if (!opened.ok()) return opened.status();
+  *out = new skiff_sandbox{*std::move(opened)};
+  return absl::OkStatus();
 }
 
 }  // namespace
