@@ -170,8 +170,20 @@ void LimitationReporter::OnPodChanged(const api::Object& before, PodRecord& pod)
 }
 
 void LimitationReporter::Check(PodRecord& pod, const Policies& policies, bool is_new) {
-  if (pod.object == nullptr || pod.runtime == nullptr || !pod.runtime->HasShims()) return;
+  if (pod.object == nullptr || pod.runtime == nullptr) return;
   const auto& typed = pod.object->As<corev1::Pod>();
+  if (!pod.runtime->HasShims()) {
+    const bool isolated = api::WantsUserNamespace(typed.spec()) ||
+                          api::HasNoNetwork(typed.metadata()) || api::IsStrict(typed.metadata());
+    if (is_new && isolated && pod.runtime->RunsProcesses() && !IsTerminal(typed)) {
+      node_.RecordEvent(
+          pod, "Warning", "UnsupportedField",
+          absl::StrCat("Skiff does not enforce hostUsers: false, skiff.dev/network or "
+                       "skiff.dev/strict for the runtime \"",
+                       pod.runtime->name(), "\" of the host program"));
+    }
+    return;
+  }
   if (IsTerminal(typed) || pod.memory.refusal) return;
   const std::vector<MissingFeature>& missing = node_.options.missing_features;
   std::vector<UnmetRequest> requests = UnmetRequestsOf(typed, missing);

@@ -9,6 +9,7 @@ import unittest
 import skiff
 from simulated import SOON, config_map
 from skiff import Cluster, errors
+from support import eventually
 
 
 def copy_of(config):
@@ -305,6 +306,14 @@ def pod(name, image="x:v1", **spec):
 
 
 class RuntimeTest(unittest.TestCase):
+    def test_isolation_that_skiff_cannot_enforce_is_reported(self):
+        machines = Machines()
+        cluster = Cluster(runtime=machines)
+        self.addCleanup(cluster.close)
+        cluster.create(pod("one", hostUsers=False))
+        machines.started.get(timeout=SOON).exited(0)
+        eventually(lambda: "UnsupportedField" in [one["reason"] for one in cluster.list("events")])
+
     def test_a_runtime_runs_pods_and_reports_on_them(self):
         machines = Machines()
         cluster = Cluster(runtime=machines)
