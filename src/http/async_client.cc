@@ -101,7 +101,7 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
       auto started = TaskThread::Start(&run);
       status = started.status();
       if (started.ok()) thread_ = *std::move(started);
-      if (!started.ok()) curl_multi_cleanup(std::exchange(multi_, nullptr));
+      if (!status.ok()) curl_multi_cleanup(std::exchange(multi_, nullptr));
     }
     return status.ok() ? status : absl::UnavailableError(status.message());
   }
