@@ -7,6 +7,7 @@
 
 enum { kMaxLogFiles = 32 };
 
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct log_file {
   int fd;
   char path[4096];

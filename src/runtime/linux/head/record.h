@@ -5,6 +5,7 @@
 
 enum { kRecordSize = 64 };
 
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct record {
   int fd;                 /* -1 once the record is written or discarded. */
   char path[300];         /* Where the space is reserved. */

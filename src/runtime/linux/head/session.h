@@ -15,12 +15,14 @@
 enum { kClient = 0 };
 
 /* KEY=VALUE words, each ended by a zero byte. */
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct request {
   char* words;
   size_t size;
 };
 
 /* The words of the step "session". */
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct session_place {
   const char* commands_dir; /* Has a socket for each background command. */
   const char* group;        /* The container's v2 cgroup; empty if there is none. */
