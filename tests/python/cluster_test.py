@@ -310,7 +310,7 @@ class Errors(unittest.TestCase):
         for kind in skiff.errors.BY_CODE.values():
             self.assertIn(f"class {kind.__name__}(SkiffError", text)
             self.assertIs(getattr(skiff, kind.__name__), kind)
-        self.assertEqual(text.count("class "), len(skiff.errors.BY_CODE) + 1)
+        self.assertEqual(text.count("class "), len(skiff.errors.__all__))
 
 
 if __name__ == "__main__":
