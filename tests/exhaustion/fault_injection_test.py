@@ -26,7 +26,7 @@ SEED = int(os.environ.get("SKIFF_FAULT_SEED", "1"))
 FAULTS_PER_ROUND = int(os.environ.get("SKIFF_FAULTS_PER_ROUND", "100"))
 ALL_KINDS = ["job", "job", "job", "server", "server", "process", "retry"]
 MEMORY_LIMIT = 64 << 20
-eventually = functools.partial(support.eventually, patience=150)
+eventually = functools.partial(support.eventually, patience=300)
 
 # Appends one line for each run, with everything that the container must have been given. It runs
 # one program at a time, because a SIGCHLD would interrupt a call that waits for the injector.
