@@ -1,5 +1,6 @@
 """Containers of an ordinary user on pure cgroup v2. rootless_v2.sh chooses the cgroup."""
 
+import os
 import pathlib
 import unittest
 import warnings
@@ -49,6 +50,11 @@ class Delegated(Case):
 class NotDelegated(Case):
     def test_a_pod_that_takes_all_memory_is_the_only_victim(self):
         self.start_with_probe_and_hook()
+        # A page fault is slow under this kernel, so a file in memory takes all but 80 MiB.
+        available = pathlib.Path("/proc/meminfo").read_text().split("MemAvailable:")[1].split()[0]
+        ballast = os.memfd_create("ballast")
+        self.addCleanup(os.close, ballast)
+        os.posix_fallocate(ballast, 0, int(available) * 1024 - (80 << 20))
         hog = self.cluster.run(image.IMAGE, ["busybox", "tail", "/dev/zero"]).result(3 * PATIENCE)
         self.assertEqual(hog.exit_code, 137)
         self.assertEqual(self.cluster.exec("p", ["echo", "up"], timeout=PATIENCE).stdout, b"up\n")

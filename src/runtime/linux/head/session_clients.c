@@ -15,6 +15,7 @@ enum {
   kMaxInputBytes = kMaxClients * kInputWindowBytes
 };
 
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct chunk {
   struct chunk* next;
   int type;
@@ -22,6 +23,7 @@ struct chunk {
   char bytes[];
 };
 
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct client {
   int fd;
   int greeted;

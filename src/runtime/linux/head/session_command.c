@@ -32,6 +32,7 @@ enum {
   kKillWaitMillis = 5000
 };
 
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct output {
   int fd;
   int type;

@@ -12,6 +12,7 @@
 
 #include "session.h"
 
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct direction {
   int from; /* -1 after its end. */
   int to;

@@ -17,6 +17,7 @@
 
 enum { kMaxGroups = 256, kMaxTableBytes = 1 << 20 };
 
+/* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct identity {
   long uid; /* -1 until it is known, */
   long gid; /* and so is this. */
