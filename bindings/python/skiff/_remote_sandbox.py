@@ -148,15 +148,15 @@ class Relay:
         self._write_server()
         if not self._server_open and not self.to_client:
             return False
-        has_room = len(self.to_client) < _BACKLOG
+        has_space = len(self.to_client) < _BACKLOG
         reads_client = self._client_open and len(self._to_server) < _BACKLOG
         poll = select.poll()
         poll.register(self.client, select.POLLIN * reads_client
                       | select.POLLOUT * bool(self.to_client))
-        if self._server_open and (has_room or self._to_server):
-            poll.register(self.websocket.sock, select.POLLIN * has_room
+        if self._server_open and (has_space or self._to_server):
+            poll.register(self.websocket.sock, select.POLLIN * has_space
                           | select.POLLOUT * bool(self._to_server))
-        ready = dict(poll.poll(0 if was_full and has_room else None))
+        ready = dict(poll.poll(0 if was_full and has_space else None))
         has_left = ready.get(self.client.fileno(), 0) & select.POLLHUP
         # What the client sent before it left is still delivered, if the server takes it.
         return not has_left or reads_client or self._flush()

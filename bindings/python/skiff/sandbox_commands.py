@@ -189,9 +189,9 @@ class Command:
         while not isinstance(event := await io.next(self._events, deadline.left()), CommandExit):
             if event is not None:
                 kept = self._kept[event.stream]
-                room = max(0, max_output - len(kept))
-                kept += event.data[:room]
-                self._truncated |= len(event.data) > room
+                remaining = max(0, max_output - len(kept))
+                kept += event.data[:remaining]
+                self._truncated |= len(event.data) > remaining
             if deadline.passed():
                 raise failure(errors.TimeoutError, 504, "Timeout",
                               "timed out waiting for the command, which continues")
