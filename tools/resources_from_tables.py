@@ -22,7 +22,9 @@ SERVED = {
         "replicationcontrollers": [], "resourcequotas": [], "secrets": [],
         "serviceaccounts": ["token"], "services": ["proxy"],
     },
-    ("admissionregistration.k8s.io", "v1"): {"mutatingwebhookconfigurations": [],
+    ("admissionregistration.k8s.io", "v1"): {"mutatingadmissionpolicies": [],
+                                             "mutatingadmissionpolicybindings": [],
+                                             "mutatingwebhookconfigurations": [],
                                              "validatingadmissionpolicies": [],
                                              "validatingadmissionpolicybindings": [],
                                              "validatingwebhookconfigurations": []},
@@ -38,7 +40,8 @@ SERVED = {
     ("autoscaling", "v2"): {"horizontalpodautoscalers": []},
     ("autoscaling", "v1"): {"horizontalpodautoscalers": []},
     ("batch", "v1"): {"cronjobs": [], "jobs": []},
-    ("certificates.k8s.io", "v1"): {"certificatesigningrequests": ["approval"]},
+    ("certificates.k8s.io", "v1"): {"certificatesigningrequests": ["approval"],
+                                    "clustertrustbundles": [], "podcertificaterequests": []},
     ("coordination.k8s.io", "v1"): {"leases": []},
     ("discovery.k8s.io", "v1"): {"endpointslices": []},
     ("events.k8s.io", "v1"): {"events": []},
@@ -49,32 +52,21 @@ SERVED = {
     ("policy", "v1"): {"poddisruptionbudgets": []},
     ("rbac.authorization.k8s.io", "v1"): {"clusterrolebindings": [], "clusterroles": [],
                                           "rolebindings": [], "roles": []},
-    ("resource.k8s.io", "v1"): {"deviceclasses": [], "resourceclaims": [],
+    ("resource.k8s.io", "v1"): {"deviceclasses": [], "devicetaintrules": [], "resourceclaims": [],
                                 "resourceclaimtemplates": [], "resourceslices": []},
     ("scheduling.k8s.io", "v1"): {"priorityclasses": []},
     ("storage.k8s.io", "v1"): {"csidrivers": [], "csinodes": [], "csistoragecapacities": [],
                                "storageclasses": [], "volumeattachments": [],
                                "volumeattributesclasses": []},
+    ("storagemigration.k8s.io", "v1"): {"storageversionmigrations": []},
 }
 # These every resource serves that has them.
 USUAL = ("status", "scale")
-# What the table does not tell.
-CATEGORIES = {"apiservices": "api-extensions",
-              "customresourcedefinitions": "api-extensions",
-              "mutatingwebhookconfigurations": "api-extensions",
-              "validatingwebhookconfigurations": "api-extensions",
-              "validatingadmissionpolicies": "api-extensions",
-              "validatingadmissionpolicybindings": "api-extensions"}
-# Nobody can watch what is worked out when it is asked for.
-VERBS = {"componentstatuses": "get|list"}
-
-# What the tables have beside verbs: paths that another server answers take any method.
-METHODS = ("head", "options")
 
 
 def strings(text):
     values = text.replace(",", "|").split("|")
-    return "Strings({" + ", ".join(f'"{v}"' for v in values if v and v not in METHODS) + "})"
+    return "Strings({" + ", ".join(f'"{v}"' for v in values if v) + "})"
 
 
 def main(tables):
@@ -96,10 +88,9 @@ def main(tables):
             kind = row["kind"]
             space = group.partition(".")[0] + version
             print(f'{{"{served_group}", "{version}", "{name}", "{kind.lower()}", "{kind}",')
-            verbs = strings(VERBS.get(name, row["verbs"]))
+            verbs = strings(row["verbs"])
             print(f'  {"true" if row["namespaced"] == "y" else "false"}, {verbs},')
-            categories = CATEGORIES.get(name, row["categories"])
-            print(f'  {strings(row["short_names"])}, {strings(categories)},')
+            print(f'  {strings(row["short_names"])}, {strings(row["categories"])},')
             print("  Subresources({" + ", ".join(subs) + "}),")
             print(f'  &{space}::{row["kind"]}::default_instance()}},')
 

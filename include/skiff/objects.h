@@ -1,6 +1,6 @@
 // The objects of a cluster without HTTP: the same defaults, admission, validation and authorisation
 // as for clients of its API. They go in as YAML or JSON and come out as JSON, in the form of the
-// Kubernetes API v1.35.
+// Kubernetes API v1.37.
 #pragma once
 
 #include <optional>

@@ -46,6 +46,7 @@ int GroupPriority(absl::string_view group) {
       {"discovery.k8s.io", 16200},
       {"resource.k8s.io", 16200},
       {"flowcontrol.apiserver.k8s.io", 16100},
+      {"storagemigration.k8s.io", 15800},
   });
   const auto found = kPriorities->find(group);
   return found == kPriorities->end() ? 0 : found->second;

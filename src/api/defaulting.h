@@ -1,4 +1,4 @@
-// What Kubernetes v1.35 fills in where a manifest is silent: what the schema declares of a field
+// What Kubernetes v1.37 fills in where a manifest is silent: what the schema declares of a field
 // (default_value in the field options) and what depends on other fields, for the kinds served.
 //
 // Threads: any; works on the caller's message.

@@ -24,6 +24,7 @@
 #include "k8s.io/api/resource/v1/generated.pb.h"
 #include "k8s.io/api/scheduling/v1/generated.pb.h"
 #include "k8s.io/api/storage/v1/generated.pb.h"
+#include "k8s.io/api/storagemigration/v1/generated.pb.h"
 #include "k8s.io/apiextensions_apiserver/pkg/apis/apiextensions/v1/generated.pb.h"
 #include "k8s.io/kube_aggregator/pkg/apis/apiregistration/v1/generated.pb.h"
 

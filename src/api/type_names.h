@@ -3,6 +3,8 @@
 #pragma once
 
 namespace k8s::io::api::admissionregistration::v1 {
+class MutatingAdmissionPolicy;
+class MutatingAdmissionPolicyBinding;
 class MutatingWebhookConfiguration;
 class ValidatingAdmissionPolicy;
 class ValidatingAdmissionPolicyBinding;
@@ -13,6 +15,8 @@ class HorizontalPodAutoscaler;
 }  // namespace k8s::io::api::autoscaling::v2
 namespace k8s::io::api::certificates::v1 {
 class CertificateSigningRequest;
+class ClusterTrustBundle;
+class PodCertificateRequest;
 }  // namespace k8s::io::api::certificates::v1
 namespace k8s::io::api::discovery::v1 {
 class EndpointSlice;
@@ -39,6 +43,7 @@ class RoleBinding;
 }  // namespace k8s::io::api::rbac::v1
 namespace k8s::io::api::resource::v1 {
 class DeviceClass;
+class DeviceTaintRule;
 class ResourceClaim;
 class ResourceClaimTemplate;
 class ResourceSlice;
@@ -54,6 +59,9 @@ class StorageClass;
 class VolumeAttachment;
 class VolumeAttributesClass;
 }  // namespace k8s::io::api::storage::v1
+namespace k8s::io::api::storagemigration::v1 {
+class StorageVersionMigration;
+}  // namespace k8s::io::api::storagemigration::v1
 namespace k8s::io::kube_aggregator::pkg::apis::apiregistration::v1 {
 class APIService;
 }  // namespace k8s::io::kube_aggregator::pkg::apis::apiregistration::v1

@@ -24,6 +24,8 @@ namespace k8s::io::api::rbac::v1 {}
 namespace k8s::io::api::resource::v1 {}
 namespace k8s::io::api::scheduling::v1 {}
 namespace k8s::io::api::storage::v1 {}
+namespace k8s::io::api::storagemigration::v1 {}
+namespace k8s::io::metrics::pkg::apis::metrics::v1 {}
 namespace k8s::io::kube_aggregator::pkg::apis::apiregistration::v1 {}
 
 namespace skiff {
@@ -41,12 +43,14 @@ namespace corev1 = ::k8s::io::api::core::v1;
 namespace discoveryv1 = ::k8s::io::api::discovery::v1;
 namespace eventsv1 = ::k8s::io::api::events::v1;
 namespace flowcontrolv1 = ::k8s::io::api::flowcontrol::v1;
+namespace metricsv1 = ::k8s::io::metrics::pkg::apis::metrics::v1;
 namespace networkingv1 = ::k8s::io::api::networking::v1;
 namespace nodev1 = ::k8s::io::api::node::v1;
 namespace policyv1 = ::k8s::io::api::policy::v1;
 namespace rbacv1 = ::k8s::io::api::rbac::v1;
 namespace resourcev1 = ::k8s::io::api::resource::v1;
 namespace schedulingv1 = ::k8s::io::api::scheduling::v1;
+namespace storagemigrationv1 = ::k8s::io::api::storagemigration::v1;
 namespace storagev1 = ::k8s::io::api::storage::v1;
 namespace metav1 = ::k8s::io::apimachinery::pkg::apis::meta::v1;
 }  // namespace skiff

@@ -1,4 +1,4 @@
-// The Common Expression Language (google/cel-spec) with the functions that Kubernetes v1.35 adds:
+// The Common Expression Language (google/cel-spec) with the functions that Kubernetes v1.37 adds:
 // compiled once against declared variables, then evaluated against values, within a budget.
 //
 //   SKIFF_ASSIGN_OR_RETURN(std::shared_ptr<const Program> rule,

@@ -28,7 +28,7 @@ struct HttpAnswer {
   std::string body;  // Of a redirect that was not followed: its first 10 KiB. Else empty.
 };
 
-// `agent`: "kube-probe/1.35", unless the headers have one. An answer of any status is OK;
+// `agent`: "kube-probe/1.37", unless the headers have one. An answer of any status is OK;
 // kUnavailable: what came is none, or redirects do not end.
 absl::StatusOr<HttpAnswer> HttpGet(HttpPlace place, HttpHeaders headers, absl::string_view agent,
                                    const Deadline& deadline);

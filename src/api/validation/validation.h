@@ -1,4 +1,4 @@
-// Whether an object may be stored: the rules of Kubernetes v1.35 for each kind, in its words, with
+// Whether an object may be stored: the rules of Kubernetes v1.37 for each kind, in its words, with
 // the path of the field that is wrong. Structure (types, enums of the schema) is checked before;
 // here stands what needs knowledge of the kind.
 //

@@ -1,4 +1,4 @@
-// The Pod Security Standards of Kubernetes v1.35, as they were in each version before it: what a
+// The Pod Security Standards of Kubernetes v1.37, as they were in each version before it: what a
 // pod may not do.
 //
 //   const SecurityStandard standard{SecurityLevel::kBaseline};

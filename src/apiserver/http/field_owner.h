@@ -15,7 +15,7 @@ namespace skiff::apiserver::http {
 // with it.
 void CheckFieldManager(absl::string_view name, std::vector<api::FieldError>* errors);
 
-// The name of a client that gives none: its program, before the version (`kubectl/v1.35.0 (…)`),
+// The name of a client that gives none: its program, before the version (`kubectl/v1.37.0 (…)`),
 // as far as it can be printed and is short enough.
 std::string FieldManagerOfAgent(absl::string_view user_agent);
 
