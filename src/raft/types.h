@@ -22,10 +22,11 @@ using MemberId = uint64_t;  // Never 0.
 //   1  the first
 //   2  messages, and the entries of the store, carry a CRC-32C made where they were; kAsk
 //   3  the store's entries may be of custom resources and of admission policies
+//   4  the store's entries may have the kinds and fields that Kubernetes added after v1.35
 // A member understands these. Config::version is the newest that the log may hold: the leader
 // raises it when it has heard of every member that it understands more.
 inline constexpr uint32_t kOldestVersion = 1;
-inline constexpr uint32_t kNewestVersion = 3;
+inline constexpr uint32_t kNewestVersion = 4;
 
 enum class EntryType : uint8_t {
   kData = 0,    // The owner's. Empty: the entry by which a new leader commits its term (5.4.2).

@@ -47,7 +47,7 @@ TEST_CASE("a new cluster of new members is of the newest version at once") {
   SimMembers members(3);
   REQUIRE(members.Leader() != 0);
   CHECK(members.Await([&] { return AllOfVersion(&members, raft::kNewestVersion); }, kSoon));
-  CHECK(absl::StrContains(members.metrics.Text(), "skiff_store_log_version 3\n"));
+  CHECK(absl::StrContains(members.metrics.Text(), "skiff_store_log_version 4\n"));
   SimMembers alone(1);
   CHECK(alone.Status(1).version == raft::kNewestVersion);
 }
