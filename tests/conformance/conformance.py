@@ -180,8 +180,8 @@ def run_all(kept, focus, run_specs, at_once=AT_ONCE):
         sys.exit(f"no spec matches {focus}")
     serial = [name for name in wanted if re.search(SERIAL, name)]
     states = {}
-    if len(serial) < len(wanted):
-        states |= run_specs("parallel", [f"--procs={at_once}", *selection, f"--skip={SERIAL}"])
+    if processes := min(at_once, len(wanted) - len(serial)):
+        states |= run_specs("parallel", [f"--procs={processes}", *selection, f"--skip={SERIAL}"])
     if serial:
         states |= run_specs("serial", [*selection, "--label-filter=Serial"])
     listed = source_of(kept) / "test/conformance/testdata/conformance.yaml"

@@ -9,7 +9,8 @@ import re
 import subprocess
 import tarfile
 
-TESTS = "registry.k8s.io/e2e-test-images/"
+REGISTRY = "registry.k8s.io/"
+TESTS = REGISTRY + "e2e-test-images/"
 BUSYBOX = pathlib.Path("/bin/busybox")
 FOLDERS = {"bin": 0o755, "etc": 0o755, "home": 0o755, "root": 0o700, "tmp": 0o1777,
            "uploads": 0o777, "usr": 0o755, "usr/bin": 0o755, "var": 0o755, "var/tmp": 0o1777,
@@ -88,31 +89,43 @@ def _images(programs, source):
     agnhost = _layer(files, {"agnhost-2": "agnhost", "pause": "agnhost"})
     setuid = _layer({"nonewprivs": ((programs / "nonewprivs").read_bytes(), 0o4755)})
     web = {"Entrypoint": ["/agnhost", "netexec", "--http-port=80"]}
-    for tag in ("2.55", "2.59"):
-        yield f"agnhost:{tag}", [shell, agnhost], {"Entrypoint": ["/agnhost"], "Cmd": ["pause"]}
-    for tag in ("1.14-4", "1.15-4"):
-        yield f"nginx:{tag}", [shell, agnhost], web
-    for pet in ("kitten", "nautilus"):
-        picture = _layer({"www/data.json": (json.dumps({"image": f"{pet}.jpg"}), 0o644)})
-        yield f"{pet}:1.7", [shell, picture], {"Entrypoint": "httpd -f -p 80 -h /www".split()}
+    for name in ("Agnhost", "AgnhostPrev"):
+        yield name, [shell, agnhost], {"Entrypoint": ["/agnhost"], "Cmd": ["pause"]}
+    for name in ("Nginx", "NginxNew"):
+        yield name, [shell, agnhost], web
+    for pet in ("Kitten", "Nautilus"):
+        # The spec on image volumes reads these two files of the original image.
+        data = (json.dumps({"image": f"{pet.lower()}.jpg"}), 0o644)
+        picture = _layer({"www/data.json": data, "data.json": data,
+                          "etc/os-release": ('NAME="Stand-in for Alpine Linux"\n', 0o644)})
+        yield pet, [shell, picture], {"Entrypoint": "httpd -f -p 80 -h /www".split()}
     # One spec expects the wording of busybox's /bin/sh. Those on variables find `sh` by PATH.
     ash = _layer({}, {"bin/sh": "busybox", "usr/bin/sh": "/bin/bash"})
-    yield "busybox:1.37.0-1", [shell, ash], {"Cmd": ["sh"]}
-    for name in ("perl:5.26", "jessie-dnsutils:1.7"):
+    yield "BusyBox", [shell, ash], {"Cmd": ["sh"]}
+    for name in ("Perl", "GlibcDnsTesting"):
         yield name, [shell], {"Cmd": ["sh"]}
-    yield "nonroot:1.4", [shell], {"Entrypoint": ["id"], "User": "1234"}
-    yield "nonewprivs:1.3", [shell, setuid], {"Entrypoint": ["/nonewprivs"]}
+    yield "NonRoot", [shell], {"Entrypoint": ["id"], "User": "1234"}
+    yield "Nonewprivs", [shell, setuid], {"Entrypoint": ["/nonewprivs"]}
     server = _layer({"sample-apiserver": ((programs / "sample-apiserver").read_bytes(), 0o755)})
-    yield "sample-apiserver:1.29.2", [shell, server], {"Entrypoint": ["/sample-apiserver"]}
+    yield "APIServer", [shell, server], {"Entrypoint": ["/sample-apiserver"]}
     etcd = _layer(_with_libraries({"usr/local/bin/etcd": ETCD}))
-    yield "/etcd:3.6.6-0", [shell, etcd], {"Cmd": ["/usr/local/bin/etcd"]}
-    yield "/pause:3.10.1", [shell, agnhost], {"Entrypoint": ["/agnhost", "pause"]}
+    yield "Etcd", [shell, etcd], {"Cmd": ["/usr/local/bin/etcd"]}
+    yield "Pause", [shell, agnhost], {"Entrypoint": ["/agnhost", "pause"]}
+
+
+def _references(source):
+    """Returns the reference of each image, by the name of its constant in the tests' source."""
+    text = (source.parent / "utils/image/manifest.go").read_text(encoding="utf-8")
+    rows = re.findall(r'configs\[(\w+)\] = Config{list\.(\w+), "(.*?)", "(.*?)"}', text)
+    return {constant: f"{TESTS if registry == 'PromoterE2eRegistry' else REGISTRY}{name}:{tag}"
+            for constant, registry, name, tag in rows}
 
 
 def write_archive(path, programs, source):
     """As `docker save` writes it. `programs`: where the Go programs are; `source`: the
     tests' own folder of images."""
     manifest, there = [], set()
+    references = _references(source)
     with tarfile.open(path, "w") as archive:
         for name, layers, config in _images(programs, source):
             digests = [hashlib.sha256(layer).hexdigest() for layer in layers]
@@ -120,7 +133,7 @@ def write_archive(path, programs, source):
                 if digest not in there:
                     _add(archive, f"{digest}.tar", layer)
                 there.add(digest)
-            tag = f"registry.k8s.io{name}" if name.startswith("/") else TESTS + name
+            tag = references[name]
             config = {"config": {"Env": ["PATH=/usr/bin:/bin:/"], **config}, "comment": tag,
                       "rootfs": {"type": "layers",
                                  "diff_ids": [f"sha256:{digest}" for digest in digests]}}
