@@ -32,6 +32,7 @@ namespace skiff::controllers {
 struct ControllerSettings {
   api::ClusterNetwork network;
   client::QueryMetrics query_metrics = nullptr;  // Null: there are no metrics.
+  std::string authority_pem = "";  // The API server's CA certificate; empty if it does not listen.
 };
 
 // What a controller's constructor receives. Everything pointed to outlives the controller.

@@ -232,7 +232,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   // The parts come before the pools, whose threads may use them until they are joined.
   const NodeContext context_{options_,       client_, loop_, logger_,  events_,
                              node_informer_, pods_,   *this, running_, alive_};
-  PodVolumes volumes_{context_};
+  PodVolumes volumes_{context_, &hooks_pool_};
   PodProbes probes_{context_, &probes_pool_};
   ContainerLogs logs_{context_, pods_informer_, uv_loop_, &pool_};
   Evictor evictor_{context_, &pool_, &hooks_pool_, [this] { node_status_.ReportAgain(); }};

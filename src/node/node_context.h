@@ -51,6 +51,10 @@ struct PodRecord {
     Executor::TimerId timer = 0;               // Set while the first status is delayed.
     std::optional<absl::Time> start_time;      // When that delay began.
     std::optional<absl::Duration> first_seen;  // By the monotonic clock, until the pod first runs.
+    // The unreported exits of containers that were stopped for a new image, by container, and the
+    // monotonic time until which their report may be delayed.
+    std::map<std::string, corev1::ContainerStatus> replaced;
+    absl::Duration replaced_until;
   } reporting;
 };
 using PodRecordPtr = std::shared_ptr<PodRecord>;

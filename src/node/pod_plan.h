@@ -27,6 +27,7 @@ struct StartFailure {
   std::string message;
   absl::Time at;
   int count = 1;
+  std::string image = "";  // The image that is unavailable: the container's, or a volume's.
 };
 
 // A container that is being stopped: its preStop hook, SIGTERM, and at the end of the grace

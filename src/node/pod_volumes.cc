@@ -131,6 +131,8 @@ void PodVolumes::Refresh(const std::string& uid) {
       });
 }
 
+void PodVolumes::Forget(const std::string& uid) { tokens_.Forget(uid); }
+
 void PodVolumes::Stop() {
   followed_.clear();
   tokens_.Stop();

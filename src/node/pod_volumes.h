@@ -1,4 +1,4 @@
-// Fetches the objects that pods refer to, and keeps ConfigMap, Secret, downward API and token
+// Fetches the objects that pods refer to, and keeps ConfigMap, Secret, downward API and projected
 // volumes up to date while their pods run.
 //
 // Threads: the node's event loop.
@@ -16,9 +16,12 @@
 
 namespace skiff::node {
 
+class PodCertificates;
+
 class PodVolumes {
  public:
-  explicit PodVolumes(const NodeContext& node) : node_(node), tokens_(node) {}
+  // `pool` generates the keys of pod certificates.
+  PodVolumes(const NodeContext& node, WorkPool* pool) : node_(node), pool_(pool), tokens_(node) {}
 
   // An object that does not exist is null in the result. Any other error fails the whole call.
   void FetchReferences(const api::ObjectPtr& pod, std::vector<std::string> names,
@@ -31,20 +34,22 @@ class PodVolumes {
   // Rewrites the volumes of a pod that is not busy.
   void Refresh(const std::string& uid);
 
-  void Forget(const std::string& uid) { tokens_.Forget(uid); }
+  void Forget(const std::string& uid);
   void Stop();
 
  private:
-  // A ConfigMap or Secret, and the uids of the pods that mount it.
+  // A ConfigMap, a Secret or all ClusterTrustBundles, and the uids of the pods that mount it.
   struct Followed {
     std::unique_ptr<client::Informer> informer;
     std::set<std::string> pods;
   };
 
   const NodeContext& node_;
+  WorkPool* const pool_;
   TokenCache tokens_;
-  std::map<std::string, Followed> followed_;  // By "NAMESPACE/configmaps/NAME".
-  std::set<std::string> awaiting_retry_;      // The pods whose last refresh failed.
+  std::shared_ptr<PodCertificates> certificates_;  // Null until a pod needs a certificate.
+  std::map<std::string, Followed> followed_;       // By "NAMESPACE/configmaps/NAME".
+  std::set<std::string> awaiting_retry_;           // The pods whose last refresh failed.
 };
 
 }  // namespace skiff::node

@@ -47,6 +47,10 @@ struct Mount {
   // If set, a private file with this content is mounted instead of `source`.
   std::optional<std::string> content = std::nullopt;
   std::string volume = "";  // The name of the pod's volume, if it is one; for messages.
+  // If set, the files of this stored image are mounted read-only instead of `source`: all of them,
+  // or those at `image_path`. Only `linux/` supports it.
+  std::string image = "";
+  std::string image_path = "";
 };
 
 // A device node that a container gets and may open.
