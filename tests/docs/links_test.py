@@ -8,6 +8,10 @@ from pages import ROOT
 
 SOURCE_PATH = re.compile(rf"`((?:{'|'.join(pages.FOLDERS)})/[\w./*+-]*)`")
 CITING = {".c", ".cc", ".h", ".py", ".sh", ".cmake"}
+# Each page on the left must link to every file that matches the pattern.
+INDEXES = (("README.md", "docs/README.md"), ("docs/README.md", "docs/*.md"),
+           ("docs/README.md", "examples/*/README.md"),
+           ("docs/architecture.md", "docs/decisions/*.md"))
 
 
 def broken_references(page):
@@ -29,10 +33,10 @@ def broken_references(page):
 
 
 def unlisted_pages():
-    for index, folder in (("README.md", "docs"), ("docs/architecture.md", "docs/decisions")):
+    for index, pattern in INDEXES:
         page = pages.read(index)
         listed = {page.resolve(target) for _, target in page.links()}
-        for path in sorted(set((ROOT / folder).glob("*.md")) - listed):
+        for path in sorted(set(ROOT.glob(pattern)) - listed - {ROOT / index}):
             yield f"{index}: has no link to {path.relative_to(ROOT)}"
 
 

@@ -95,6 +95,11 @@ def everything() -> list[Page]:
     return [read(str(path.relative_to(ROOT))) for path in sorted(paths)]
 
 
+def matches(expected: str, actual: str) -> bool:
+    """Compares an `output` block, in which `...` stands for any text within a line."""
+    return re.fullmatch(".*".join(map(re.escape, expected.split("..."))), actual) is not None
+
+
 def finish(findings: list[str]) -> NoReturn:
     print(*findings, f"{len(findings)} finding(s)", sep="\n")
     sys.exit(1 if findings else 0)

@@ -13,7 +13,7 @@ import sys
 import tempfile
 
 import pages
-from pages import ROOT
+from pages import ROOT, matches
 from support import report_skip
 
 LANGUAGES = {"c", "cpp", "python", "sh"}
@@ -79,10 +79,6 @@ def prepare(block, directory):
     return [directory / "sample"]
 
 
-def matches(expected, actual):
-    return re.fullmatch(".*".join(map(re.escape, expected.split("..."))), actual) is not None
-
-
 def check(block):
     with tempfile.TemporaryDirectory(prefix="skiff-docs-") as scratch:
         command = prepare(block, pathlib.Path(scratch))
@@ -95,7 +91,7 @@ def check(block):
 
 def samples(page):
     return [block for block in page.blocks
-            if block.language in LANGUAGES and "fragment" not in block.marks
+            if block.language in LANGUAGES and not {"fragment", "step"} & set(block.marks)
             and (block.language != "sh" or block.output is not None)]
 
 
