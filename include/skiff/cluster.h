@@ -167,6 +167,10 @@ struct ClusterOptions {
   // The most processes and threads of one pod. 0: a quarter of what the host allows. Negative: no
   // limit, and none for all pods together.
   int64_t pod_max_pids = 0;
+
+  // Turns on the test control API (docs/test-api.md): Cluster::TestRequest, and with `listen` the
+  // same routes over HTTP for the group system:masters.
+  bool test_api = false;
 };
 
 // One series of a metric, for Cluster::PublishMetric.
@@ -534,6 +538,15 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // kDeadlineExceeded names those that still run; the call may be repeated. No container starts
   // afterwards, and Close, with either argument, kills the remaining pods at once and removes all.
   virtual absl::Status StopPods(absl::Duration /*timeout*/) { return absl::OkStatus(); }
+
+  // Calls a route of the test control API, such as POST "/settle", and blocks until it is done.
+  // The body, which may be empty, and the result are JSON objects. A callback may only GET a
+  // client. kFailedPrecondition: the option test_api is off.
+  virtual absl::StatusOr<std::string> TestRequest(const std::string& /*method*/,
+                                                  const std::string& /*path*/,
+                                                  const std::string& /*body*/ = "") {
+    return absl::UnimplementedError("this cluster has no test control API");
+  }
 };
 
 }  // namespace skiff

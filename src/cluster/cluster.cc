@@ -99,6 +99,12 @@ absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::Watch(
   });
 }
 
+absl::StatusOr<std::string> LocalCluster::TestRequest(const std::string& method,
+                                                      const std::string& path,
+                                                      const std::string& body) {
+  return Cluster::TestRequest(method, path, body);
+}
+
 std::vector<HostLimitation> LocalCluster::HostLimitations() const {
   std::vector<HostLimitation> out;
   if (inherited()) return out;

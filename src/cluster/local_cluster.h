@@ -45,6 +45,8 @@
 
 namespace skiff::cluster {
 
+class TestApi;
+
 inline constexpr int kPoolThreads = 4;
 // Of virtual time, until there is a leader and nodes are ready.
 inline constexpr absl::Duration kMembersMeet = absl::Minutes(2);
@@ -148,6 +150,8 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   absl::StatusOr<std::string> Inspect() override {
     return Inside([&]() -> absl::StatusOr<std::string> { return harness_->Inspect(); });
   }
+  absl::StatusOr<std::string> TestRequest(const std::string& method, const std::string& path,
+                                          const std::string& body) override;
   absl::Status PublishMetric(const PublishedMetric& metric) override {
     return Inside([&] { return StoreMetric(metric, objects_.get(), client(), front_.get()); });
   }
@@ -244,6 +248,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   void StopControllers();
 
   void MakeHarness();
+  void MakeTestApi();
 
   absl::Status Listen();
   void ServeBy(int member, const std::string& address, ControlPlane* plane);
@@ -280,6 +285,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   std::unique_ptr<Admin> admin_;
   std::unique_ptr<DrivenClient> driven_;
   std::unique_ptr<Objects> objects_;
+  std::shared_ptr<TestApi> test_api_;  // Null without the option.
   std::unique_ptr<Loop> hosted_loop_;  // In virtual time.
   std::unique_ptr<HostedControllers> controllers_;
   std::unique_ptr<LocalNodes> nodes_;

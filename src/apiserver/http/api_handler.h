@@ -26,6 +26,10 @@
 #include "client/node_api.h"
 #include "http/message.h"
 
+namespace skiff::apiserver {
+class TestHooks;
+}  // namespace skiff::apiserver
+
 namespace skiff::apiserver::http {
 
 class ApiHandler {
@@ -44,6 +48,8 @@ class ApiHandler {
   void SetAddress(std::string address);
   // Call it before the first request. `routes` may be null, and outlives the requests.
   void SetExtraRoutes(ExtraRoutes* routes) { extra_routes_ = routes; }
+  // The same for the test control API.
+  void SetTestHooks(TestHooks* hooks) { test_hooks_ = hooks; }
 
  private:
   // Where a path leads, what is to be done there, and for whom.
@@ -126,6 +132,7 @@ class ApiHandler {
   const std::shared_ptr<FanOut> fan_out_ = std::make_shared<FanOut>(loop_);
   std::string address_;
   ExtraRoutes* extra_routes_ = nullptr;
+  TestHooks* test_hooks_ = nullptr;
   std::unique_ptr<const Discovery> discovery_;
   std::map<std::string, Document> documents_;  // By path and version; there are few.
   RequestMetrics request_metrics_{metrics_};

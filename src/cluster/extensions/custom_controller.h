@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -54,6 +55,13 @@ class CustomController {
   // Whether this thread is in a callback of one that works on those.
   static bool Calling(const Objects* objects);
 
+  // Before Start. The callback's calls go to `objects`, and `after_call` runs on the loop whenever
+  // the callback has returned.
+  void Intercept(Objects* objects, std::function<void()> after_call) {
+    callback_objects_ = objects;
+    after_call_ = std::move(after_call);
+  }
+
   void Start();
   // No call begins after it; one may be under way until the worker has ended.
   void Stop();
@@ -93,6 +101,8 @@ class CustomController {
   Executor* const loop_;
   WorkPool* const worker_;
   Objects* const objects_;
+  Objects* callback_objects_ = objects_;
+  std::function<void()> after_call_;  // May be null.
   const std::atomic<bool>* const closing_;
   Gate* const calls_;
   const Logger logger_;

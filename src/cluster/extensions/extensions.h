@@ -26,6 +26,16 @@ absl::Status CheckRuntimes(const std::vector<CustomRuntime>& runtimes);
 // The RuntimeClasses that choose them, where they are not there yet. Blocks.
 absl::Status MakeRuntimeClasses(const std::vector<CustomRuntime>& runtimes, Objects* objects);
 
+// Stands between one controller and the cluster, so that a test can aim faults at the controller.
+class ControllerInterceptor {
+ public:
+  virtual ~ControllerInterceptor() = default;
+  virtual client::Client* client() = 0;
+  virtual Objects* objects() = 0;
+  // Returns true once after each injected crash. The caller then restarts the controller.
+  virtual bool TakeCrash() = 0;
+};
+
 // Where controllers run instead of on threads of their own: on a virtual clock, its driver's.
 struct ControllerPlace {
   Executor* loop = nullptr;
@@ -40,6 +50,11 @@ class HostedControllers {
       const std::vector<Controller>& controllers, client::Client* client, Objects* objects,
       std::shared_ptr<LogSink> sink, Metrics* metrics, ControllerPlace place = {});
   ~HostedControllers();
+
+  // Before Start. `find` returns the interceptor of a controller, which outlives this.
+  void Intercept(absl::FunctionRef<ControllerInterceptor*(const std::string& name)> find);
+  // Replaces each crashed controller whose callback is not running with a new one. On the loop.
+  void RestartCrashed();
 
   // Those for custom resources begin once there are such, and end with their definitions.
   void Start();
@@ -59,6 +74,7 @@ class HostedControllers {
     CustomController::Definition definition;
     WorkPool* worker;
     std::unique_ptr<CustomController> controller;  // While its kinds are there.
+    ControllerInterceptor* interceptor = nullptr;
   };
 
   void OnLoop(absl::FunctionRef<void()> task);

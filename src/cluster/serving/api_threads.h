@@ -41,6 +41,8 @@ class ApiThreads {
   void SetWorkerRoutes(WorkerRoutes* routes) { worker_routes_ = routes; }
   // Call it before Serve. `routes` outlives Close().
   void SetExtraRoutes(apiserver::http::ExtraRoutes* routes) { extra_routes_ = routes; }
+  // Call it before Serve. `hooks` may be null, and outlives Stop().
+  void SetTestHooks(apiserver::TestHooks* hooks) { test_hooks_ = hooks; }
 
   // Takes connections of this socket as well, which is bound.
   absl::Status ListenOn(UniqueFd bound) { return listener_->ListenOn(std::move(bound)); }
@@ -72,6 +74,7 @@ class ApiThreads {
   Metrics* const metrics_;
   WorkerRoutes* worker_routes_ = nullptr;
   apiserver::http::ExtraRoutes* extra_routes_ = nullptr;
+  apiserver::TestHooks* test_hooks_ = nullptr;
   const std::shared_ptr<apiserver::OpenApi> openapi_ = std::make_shared<apiserver::OpenApi>();
   std::vector<Thread> threads_;
   // By member; of the first thread's loop.
