@@ -152,6 +152,18 @@ void skiff_options_set_permute_order(skiff_options* options, int permute) {
   if (options != nullptr) options->options.permute_order = permute != 0;
 }
 
+void skiff_options_set_auto_complete(skiff_options* options, int enabled) {
+  if (options != nullptr) options->options.auto_complete = enabled != 0;
+}
+
+void skiff_options_set_pod_rules(skiff_options* options, const char* path) {
+  if (options != nullptr) Set(options, &options->options.pod_rules, path, "");
+}
+
+void skiff_options_set_auto_advance(skiff_options* options, int enabled) {
+  if (options != nullptr) options->options.auto_advance = enabled != 0;
+}
+
 void skiff_options_set_controllers_off(skiff_options* options, const char* names) {
   if (options != nullptr) Set(options, &options->controllers_off, names, "");
 }

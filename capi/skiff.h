@@ -927,6 +927,19 @@ SKIFF_API void skiff_options_set_members(skiff_options* options, int members);
  * happens in an order of the seed's. */
 SKIFF_API void skiff_options_set_permute_order(skiff_options* options, int permute);
 
+/* Nonzero: simulated init containers, and the containers of simulated pods that do not restart
+ * always, end by themselves. Off by default. */
+SKIFF_API void skiff_options_set_auto_complete(skiff_options* options, int enabled);
+
+/* A YAML file of rules for simulated pods (docs/test-harness.md). The path is copied;
+ * skiff_cluster_open reads the file, and returns NOT_FOUND if it is missing and INVALID if it is
+ * malformed. NULL or "": none. */
+SKIFF_API void skiff_options_set_pod_rules(skiff_options* options, const char* path);
+
+/* Nonzero: the virtual clock also advances by itself, for clients that only wait. With a real clock
+ * skiff_cluster_open returns INVALID. Off by default. */
+SKIFF_API void skiff_options_set_auto_advance(skiff_options* options, int enabled);
+
 /* Controllers that are not to run, with commas between: apiservice-controller,
  * certificate-controller, clusterrole-aggregation-controller, cronjob-controller,
  * customresourcedefinition-controller, daemonset-controller, deployment-controller,

@@ -171,6 +171,15 @@ struct ClusterOptions {
   // Turns on the test control API (docs/test-api.md): Cluster::TestRequest, and with `listen` the
   // same routes over HTTP for the group system:masters.
   bool test_api = false;
+
+  // For simulated pods on the nodes of this process; see docs/test-harness.md.
+  // Init containers, and the containers of pods that do not restart always, end by themselves.
+  bool auto_complete = false;
+  // A YAML file of rules that set what the fake.skiff.dev annotations set, by image, label or
+  // owner. It is read at the start. Empty: none.
+  std::string pod_rules;
+  // The virtual clock also advances by itself, for clients that only wait.
+  bool auto_advance = false;
 };
 
 // One series of a metric, for Cluster::PublishMetric.

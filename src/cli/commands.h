@@ -43,6 +43,9 @@ struct DevOptions {
   bool lightweight_nodes = false;
   bool strict = false;
   int64_t pod_max_pids = 0;
+  bool auto_complete = false;
+  std::string pod_rules;
+  bool auto_advance = false;  // Implies a virtual clock.
 };
 // Runs a cluster until SIGTERM or SIGINT.
 absl::Status Dev(const DevOptions& options);

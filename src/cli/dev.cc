@@ -61,6 +61,10 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.encryption_key_file = options.encryption_key_file;
   out.audit = options.audit;
   out.lightweight_nodes = options.lightweight_nodes;
+  out.auto_complete = options.auto_complete;
+  out.pod_rules = options.pod_rules;
+  out.auto_advance = options.auto_advance;
+  if (options.auto_advance) out.clock = ClockKind::kVirtual;
   out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
   return out;
 }

@@ -178,6 +178,12 @@ void AddDev(CLI::App& app, Arguments& args) {
   CLI::App* dev = app.add_subcommand("dev", "Run a cluster in the foreground");
   AddClusterOptions(dev, &args.dev);
   dev->add_option("--data-dir", args.dev.data_dir, "Where everything is kept; none: in memory");
+  dev->add_flag("--auto-complete", args.dev.auto_complete,
+                "Simulated init containers, Jobs and hooks end by themselves");
+  dev->add_option("--pod-rules", args.dev.pod_rules,
+                  "A YAML file of rules for simulated pods, by image, label or owner");
+  dev->add_flag("--auto-advance", args.dev.auto_advance,
+                "With --runtime fake: use a virtual clock that skips what clients wait for");
   dev->callback([&args] { args.result = Report(skiff::cli::Dev(args.dev)); });
 }
 

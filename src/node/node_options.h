@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,6 +24,7 @@ class ImagePuller;
 namespace skiff::node {
 
 class LimitationLog;
+class PodRules;
 
 // What a node knows and its pods' objects do not say: so that another one may go on in its place.
 struct NodeMemory {
@@ -47,6 +49,7 @@ struct NodeOptions {
   int64_t max_pods = 110;
   // One of very many simulated nodes: renews its Lease less often and records only warnings.
   bool lightweight = false;
+  std::shared_ptr<const PodRules> pod_rules;          // For simulated pods; optional.
   std::map<std::string, runtime::Runtime*> runtimes;  // By the handler of a RuntimeClass.
   std::string default_runtime = "linux";
   // By the runtime whose pods have addresses of their own.

@@ -17,6 +17,9 @@ TEST(NullOptionsAndHandlesAreIgnored) {
   skiff_options_set_direct_routing(NULL, 1);
   skiff_options_set_eviction_hard(NULL, "none");
   skiff_options_set_lightweight_nodes(NULL, 1);
+  skiff_options_set_auto_complete(NULL, 1);
+  skiff_options_set_pod_rules(NULL, "rules.yaml");
+  skiff_options_set_auto_advance(NULL, 1);
   skiff_options_set_cluster_domain(NULL, "x");
   skiff_options_set_disable(NULL, "x");
   skiff_options_set_load_balancer_pool(NULL, "x");

@@ -99,6 +99,10 @@ class Cluster(Members, Embedded):
     strict: rejects pods that ask for what this host cannot provide; see host_limitations.
     pod_max_pids: processes and threads per pod; 0 is a quarter of the host's, -1 is no limit.
 
+    auto_complete: simulated init containers, Jobs and hooks end by themselves.  pod_rules: a YAML
+    file of rules that set what the fake.skiff.dev annotations set, by image, label or owner.
+    auto_advance: the virtual clock also advances by itself, for clients that only wait.
+
     datastore: keeps the objects in etcd; needs a data_dir.  encryption_key_file: the keys that
     encrypt Secrets at rest.  audit: the policy and the file of an audit log.
 
@@ -128,7 +132,9 @@ class Cluster(Members, Embedded):
                  lightweight_nodes: bool = False, strict: bool = False,
                  pod_max_pids: int = 0,
                  ingress_exclusive_hosts: bool = False,
-                 ingress_trusted_proxies: str | Iterable[str] = ()):
+                 ingress_trusted_proxies: str | Iterable[str] = (),
+                 auto_complete: bool = False, pod_rules: str | os.PathLike[str] | None = None,
+                 auto_advance: bool = False):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -169,6 +175,10 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_lightweight_nodes(options, int(lightweight_nodes))
             lib.skiff_options_set_strict(options, int(strict))
             lib.skiff_options_set_pod_max_pids(options, pod_max_pids)
+            lib.skiff_options_set_auto_complete(options, int(auto_complete))
+            lib.skiff_options_set_pod_rules(
+                options, _text(None if pod_rules is None else os.fsencode(pod_rules)))
+            lib.skiff_options_set_auto_advance(options, int(auto_advance))
             set_member(options, member)
             set_server_options(options, datastore, encryption_key_file, audit)
             set_options(options, clock, seed, permute_order, controllers_off, members)

@@ -59,7 +59,8 @@ struct LocalNodesOptions {
   std::string eviction_hard;
   bool strict = false;
   int64_t pod_max_pids = 0;
-  node::LimitationLog* limitation_log = nullptr;  // Optional; outlives the nodes.
+  std::shared_ptr<const node::PodRules> pod_rules;  // Optional.
+  node::LimitationLog* limitation_log = nullptr;    // Optional; outlives the nodes.
   std::map<std::string, std::string> process_env;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
   api::ClusterNetwork network;
