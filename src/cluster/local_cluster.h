@@ -47,6 +47,8 @@ namespace skiff::cluster {
 
 class TestApi;
 
+class AutoAdvance;
+
 inline constexpr int kPoolThreads = 4;
 // Of virtual time, until there is a leader and nodes are ready.
 inline constexpr absl::Duration kMembersMeet = absl::Minutes(2);
@@ -295,6 +297,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   std::unique_ptr<ImageService> images_;
   std::unique_ptr<ImageRoutes> image_routes_;
   std::unique_ptr<Harness> harness_;
+  std::shared_ptr<AutoAdvance> auto_advance_;  // Null without the option.
   std::unique_ptr<ApiThreads> api_threads_;
   std::optional<ApiCertificates> certificates_;  // If it serves with TLS.
   std::shared_ptr<const apiserver::http::Access> access_;

@@ -19,10 +19,13 @@
 
 namespace skiff::node {
 
+class PodRules;
+
 struct SampledPod {
   api::ObjectPtr object;
   runtime::Runtime* runtime = nullptr;
   runtime::PodState state;
+  std::shared_ptr<const PodRules> rules;  // Optional.
 };
 
 // Returns what the pod's annotations fake.skiff.dev/cpu-usage and memory-usage state for a

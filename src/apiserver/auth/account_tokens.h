@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "api/object.h"
 #include "apiserver/auth/user.h"
+#include "base/clock.h"
 #include "base/jwt.h"
 #include "base/mutex.h"
 
@@ -62,6 +63,11 @@ class AccountTokens {
         authority_pem_(std::move(authority_pem)),
         key_(std::move(key)) {}
 
+  // Makes tokens last by the machine's clock, whatever the cluster's shows. Call before any use.
+  void UseMachineClock() { machine_clock_ = true; }
+  // Returns the time by which tokens are issued and expire, given the cluster's.
+  absl::Time TokenTime(absl::Time now) const { return machine_clock_ ? SystemClock().Now() : now; }
+
   absl::StatusOr<std::string> Issue(const TokenClaims& claims) const;
 
   // Whose a token is. `audiences`: who asks; none: the API. kUnauthenticated: nobody's, or why it
@@ -86,6 +92,7 @@ class AccountTokens {
 
   const std::string issuer_;
   const std::string authority_pem_;
+  bool machine_clock_ = false;
   mutable Mutex mutex_;
   mutable std::optional<JwtKey> key_ ABSL_GUARDED_BY(mutex_);
   // Those that came lately, by their SHA-256: signatures take long to verify.

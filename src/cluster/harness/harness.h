@@ -53,6 +53,9 @@ class Harness {
   // Ends what is waited for, and every later wait, with kUnavailable.
   void EndWaits();
 
+  // Held during each call. While another holder has it, the cluster is not being saved or restored.
+  Mutex& calls() { return mutex_; }
+
   // An error, with what is needed to meet it again.
   absl::Status Seeded(absl::Status status) const;
 

@@ -117,9 +117,9 @@ class VirtualTime::VirtualLoop final : public Loop {
   bool stopped_ = false;
 };
 
-VirtualTime::VirtualTime(uint64_t seed, bool permute, bool paced)
+VirtualTime::VirtualTime(uint64_t seed, bool permute, bool paced, bool starts_now)
     : paced_(paced),
-      sim_(seed, paced ? SystemClock().Now() : absl::FromUnixSeconds(1'700'000'000)),
+      sim_(seed, paced || starts_now ? SystemClock().Now() : absl::FromUnixSeconds(1'700'000'000)),
       driver_(paced ? "skiff-members" : "skiff-virtual") {
   begun_ = driver_.clock().Monotonic();
   sim_.PermuteTies(permute);

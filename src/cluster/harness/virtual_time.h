@@ -24,8 +24,9 @@ namespace skiff::cluster {
 class VirtualTime final : public Loops {
  public:
   // `permute`: what is due at one instant runs in an order of the seed's. `paced`: time does not
-  // stand still, but passes as the machine's does.
-  VirtualTime(uint64_t seed, bool permute, bool paced = false);
+  // stand still, but passes as the machine's does. `starts_now`: the clock starts at the machine's
+  // time, as a paced one does, and not at a fixed instant.
+  VirtualTime(uint64_t seed, bool permute, bool paced = false, bool starts_now = false);
   ~VirtualTime() override;
 
   // The loops may be used from any thread; PostAfter from others than the driver's returns no
