@@ -132,7 +132,12 @@ rocksdb::ColumnFamilyOptions FamilyOptions() {
   options.level_compaction_dynamic_level_bytes = true;
   options.periodic_compaction_seconds = 0;
   options.ttl = 0;
+  // These three settings define the table files. They are the defaults of RocksDB 7.8, and newer
+  // versions have others, which would write files that builds with 7.8 cannot read.
+  options.compression = rocksdb::kSnappyCompression;
   rocksdb::BlockBasedTableOptions table;
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
   table.no_block_cache = true;  // Objects are served from memory; the disk is read at start.
   table.block_size = 32 << 10;  // Rows are read one after the other, never alone.
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
