@@ -1,5 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
-project(skiff VERSION 0.1.0 LANGUAGES C CXX ASM)
+file(STRINGS version.txt version)  # The only place with the version; the packages read it too.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS version.txt)
+project(skiff VERSION ${version} LANGUAGES C CXX ASM)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -24,6 +26,15 @@ option(SKIFF_UNITY "Compile the files of a target in batches (cmake/SkiffUnity.c
 set(SKIFF_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 option(SKIFF_FUZZ "Have skiff_fuzz told which way an input takes; no other program links" OFF)
 
+# CI builds on Debian 12. Other compilers and headers have warnings that nobody has seen yet.
+cmake_host_system_information(RESULT system QUERY DISTRIB_ID DISTRIB_VERSION_ID)
+string(COMPARE EQUAL "${system}" "debian;12" is_reference_system)
+option(SKIFF_WERROR "Treat compiler warnings as errors" ${is_reference_system})
+set(SKIFF_WARNINGS_AS_ERRORS "")
+if(SKIFF_WERROR)
+  set(SKIFF_WARNINGS_AS_ERRORS -Werror)
+endif()
+
 find_program(CCACHE ccache)
 if(CCACHE)
   # The sloppiness and the flag let it keep what uses a precompiled header (ccache's manual, "Precompiled
@@ -33,7 +44,7 @@ if(CCACHE)
   add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fpch-preprocess>)
 endif()
 find_program(MOLD mold)
-if(MOLD)
+if(MOLD AND NOT CMAKE_CROSSCOMPILING)  # A cross compiler looks for the linker under another name.
   add_link_options(-fuse-ld=mold)
 endif()
 if(SKIFF_SANITIZE)

@@ -8,6 +8,11 @@ install(TARGETS libskiff LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(FILES ${CMAKE_BINARY_DIR}/libskiff.a DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(FILES capi/skiff.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY include/skiff DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} FILES_MATCHING PATTERN *.h)
+if(absl_VERSION)  # Only releases of Abseil have a version.
+  configure_file(${CMAKE_CURRENT_LIST_DIR}/abseil_release.h.in install/abseil_release.h @ONLY)
+  install(FILES ${CMAKE_BINARY_DIR}/install/abseil_release.h
+    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/skiff)
+endif()
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 
 # skiff_link_names(OUT ITEM...): the libraries outside the house that the items need, directly or
@@ -80,7 +85,7 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/skiffConfig.cmake.in
   ${CMAKE_BINARY_DIR}/install/skiffConfig.cmake INSTALL_DESTINATION ${config_dir}
   PATH_VARS CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR)
 write_basic_package_version_file(${CMAKE_BINARY_DIR}/install/skiffConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)  # A program written for 0.1 keeps building.
 install(FILES ${CMAKE_BINARY_DIR}/install/skiffConfig.cmake
   ${CMAKE_BINARY_DIR}/install/skiffConfigVersion.cmake
   ${CMAKE_CURRENT_LIST_DIR}/SkiffDependencies.cmake DESTINATION ${config_dir})

@@ -1,6 +1,6 @@
 # skiff_room(NAME DEPS ...): one static library from every .cc and .c file of this folder (and of
 # the sub-folders named with DIRS), as target skiff_NAME.
-set(SKIFF_WARNINGS -Wall -Wextra -Werror -Wno-missing-field-initializers)
+set(SKIFF_WARNINGS -Wall -Wextra ${SKIFF_WARNINGS_AS_ERRORS} -Wno-missing-field-initializers)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # With optimisation GCC 12 sees overflows in std::string that are not there (GCC bugs 105329,
   # 105651); with sanitizers it no longer sees what is initialised (GCC manual, -Wmaybe-uninitialized).

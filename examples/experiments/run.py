@@ -23,8 +23,10 @@ import debian_image
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 SKIFF = os.environ.get("SKIFF_BINARY", str(ROOT / "build/skiff"))
-IMAGE_PACKAGES = ["coreutils", "dash", "nginx", "postgresql-15", "postgresql-client-15", "python3",
-                  "python3-kubernetes", "python3-psycopg2", "tzdata"]
+POSTGRES = max((path.name for path in Path("/usr/lib/postgresql").glob("[0-9]*")), default="15")
+IMAGE_PACKAGES = ["coreutils", "dash", "nginx", f"postgresql-{POSTGRES}",
+                  f"postgresql-client-{POSTGRES}", "python3", "python3-kubernetes",
+                  "python3-psycopg2", "tzdata"]
 PATIENCE_SECONDS = 180
 T = TypeVar("T")
 
@@ -77,7 +79,7 @@ class Application:
         layout = self.work / "image"
         sources = {f"/app/{path.name}": path.read_text() for path in HERE.glob("app/*.py")}
         debian_image.build(layout, IMAGE_PACKAGES, sources,
-                           {"Env": ["PATH=/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin"]})
+                           {"Env": [f"PATH=/usr/lib/postgresql/{POSTGRES}/bin:/usr/sbin:/usr/bin"]})
         subprocess.run(["skopeo", "--insecure-policy", "copy", "--quiet", "--dest-tls-verify=false",
                         "--dest-compress-format=gzip", "--dest-compress-level=1", f"oci:{layout}",
                         f"docker://{self.registry_address}/experiments:v1"], check=True)

@@ -38,6 +38,10 @@
 #include "skiff/server_options.h"
 #include "skiff/types.h"
 
+#if __has_include("skiff/abseil_release.h")  // Only an installation has it.
+#include "skiff/abseil_release.h"
+#endif
+
 namespace skiff {
 
 enum class RuntimeKind {

@@ -50,7 +50,7 @@ const corev1::NodeSystemInfo& SystemInfo() {
     out.set_boot_id(FirstLine("/proc/sys/kernel/random/boot_id"));
     out.set_kernel_version(machine.release);
     out.set_os_image(OsName());
-    out.set_container_runtime_version("skiff://0.1.0");
+    out.set_container_runtime_version("skiff://" SKIFF_VERSION);
     out.set_kubelet_version("v1.35.0");
     out.set_operating_system("linux");
     out.set_architecture(kArchitecture);

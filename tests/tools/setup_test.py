@@ -52,6 +52,11 @@ class SetupTest(unittest.TestCase):
             (self.root / name).touch()
         self.policy = self.root / "usr/sbin/policy-rc.d"
         self.policy.parent.mkdir(parents=True)
+        (self.root / "etc").mkdir()
+        self.set_system("debian", "12")
+
+    def set_system(self, name, version):
+        (self.root / "etc/os-release").write_text(f'VERSION_ID="{version}"\nID={name}\n')
 
     def setup(self, *targets, **variables):
         environment = dict(os.environ, DPKG_ROOT=str(self.root), **variables,
@@ -69,6 +74,29 @@ class SetupTest(unittest.TestCase):
         self.assertFalse(installed & set(self.read("tools/packages/tests.txt").split()))
         self.assertIn("-DSKIFF_TESTS=OFF", self.read("configured"))
         self.assertEqual(self.read("built"), "-C build skiff\n")
+
+    def test_debian_13_gets_the_same_packages(self):
+        self.set_system("debian", "13")
+        self.assertEqual(self.setup("skiff"), 0)
+        self.assertIn("librocksdb-dev", self.read("installed").split())
+
+    def test_another_system_gets_no_package(self):
+        self.set_system("ubuntu", "22.04")
+        self.assertEqual(self.setup("skiff"), 0)
+        self.assertEqual(self.read("installed"), "")
+        self.assertIn("-DSKIFF_TESTS=OFF", self.read("configured"))
+        self.assertEqual(self.read("built"), "-C build skiff\n")
+
+    def test_cmake_names_every_missing_library_at_once(self):
+        (self.root / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.25)\nproject(x C CXX)\n"
+            f"include({ROOT}/cmake/SkiffDependencies.cmake)\n")
+        done = subprocess.run(
+            ["cmake", "-GNinja", "-DCMAKE_DISABLE_FIND_PACKAGE_absl=ON", "."], cwd=self.root,
+            env=dict(os.environ, PKG_CONFIG_LIBDIR=str(self.root)), capture_output=True,
+            text=True, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertRegex(done.stderr, r"(?s)absl .*libabsl-dev.*rocksdb .*librocksdb-dev.*yaml-0.1")
 
     def test_other_targets_get_the_test_tools_once(self):
         self.assertEqual(self.setup("skiff-bench"), 0)

@@ -32,7 +32,7 @@ def _run(*command: str | Path, capture: bool = False) -> str:
 
 def _require(*lists: str) -> None:
     if shutil.which("dpkg-query") is None:
-        sys.exit("Cannot build Skiff: the build needs Debian 12. Build the wheel there, and "
+        sys.exit("Cannot build Skiff: the build needs Debian 12 or 13. Build the wheel there, and "
                  "install that file on this machine; see docs/install.md.")
     missing = _run("sh", "tools/install_packages.sh", "--missing",
                    *(f"tools/packages/{name}.txt" for name in lists), capture=True)

@@ -5,7 +5,7 @@ target_sources(skiff_head PRIVATE exec_error.c inputs.c)
 target_sources(skiff_head PRIVATE init.c session.c session_clients.c session_command.c session_files.c
   session_io.c session_port.c session_user.c)
 set_target_properties(skiff_head PROPERTIES OUTPUT_NAME skiff-head POSITION_INDEPENDENT_CODE OFF)
-target_compile_options(skiff_head PRIVATE -Os -Wall -Wextra -Werror -fno-sanitize=all)
+target_compile_options(skiff_head PRIVATE -Os -Wall -Wextra ${SKIFF_WARNINGS_AS_ERRORS} -fno-sanitize=all)
 target_link_options(skiff_head PRIVATE -static -s -fno-sanitize=all)
 add_custom_command(
   OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/head_bytes.S
