@@ -23,8 +23,9 @@ printf 'root:x:0:\nnogroup:x:65534:\n' > "$work/root/etc/group"
 tar -C "$work/root" --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 \
   -cf "$work/image/layer.tar" .
 layer=$(sha256sum "$work/image/layer.tar" | cut -d' ' -f1)
+architecture=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 cat > "$work/image/config.json" << JSON
-{"architecture": "amd64", "os": "linux",
+{"architecture": "$architecture", "os": "linux",
  "config": {"Cmd": ["sh"], "Env": ["PATH=/bin"], "WorkingDir": "/"},
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$layer"]}}
 JSON

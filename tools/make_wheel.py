@@ -2,7 +2,8 @@
 """Makes the wheel skiff-k8s from a build directory that has skiff and libskiff.so.
 
 The wheel holds the Python package, both binaries, and every shared library that they need beyond
-the C and C++ runtime, with its licence. Prints the path of the wheel.
+the C and C++ runtime, with its licence. With --static the binaries are those of tools/dist, which
+need none. Prints the path of the wheel.
 """
 
 import argparse
@@ -101,23 +102,37 @@ def unpacked_pure_wheel(scratch: Path) -> Path:
     return next((scratch / "unpacked").iterdir())
 
 
-def make_wheel(build: Path, output: Path, scratch: Path) -> Path:
+def bundle(build: Path, tree: Path, licences: Path) -> str:
+    """Adds the binaries of an ordinary build and their libraries. Returns the platform tag."""
     library, program = build / "libskiff.so", build / "skiff"
     libraries = needed_libraries([library, program])
     names = {soname: private_name(soname, file) for soname, file in libraries.items()}
-    tree = unpacked_pure_wheel(scratch)
     install(library, tree / "skiff/libskiff.so", "$ORIGIN/lib", names)
     install(program, tree / "skiff/bin/skiff", "$ORIGIN/../lib", names)
     for soname, file in libraries.items():
         install(file, tree / LIBRARIES / names[soname], "$ORIGIN", names)
     run(tree / "skiff/bin/skiff", "version")
+    copy_licences(list(libraries.values()), licences)
+    return f"manylinux_{platform.libc_ver()[1].replace('.', '_')}_{platform.machine()}"
 
+
+def add_static(build: Path, tree: Path, licences: Path) -> None:
+    install(build / "libskiff.so", tree / "skiff/libskiff.so", "", {})
+    install(build / "skiff", tree / "skiff/bin/skiff", "", {})
+    licences.mkdir()
+    for file in (ROOT / "LICENSE", build / "THIRD_PARTY_LICENSES.txt"):
+        shutil.copy(file, licences)
+
+
+def make_wheel(build: Path, output: Path, scratch: Path, static_tag: str) -> Path:
+    tree = unpacked_pure_wheel(scratch)
     info = next(tree.glob("*.dist-info"))
-    copy_licences(list(libraries.values()), info / "licenses")
+    if static_tag:
+        add_static(build, tree, info / "licenses")
+    tag = static_tag or bundle(build, tree, info / "licenses")
     shutil.copy(PACKAGE / "skiff_command.py", tree)
     with (info / "entry_points.txt").open("a") as entry_points:
         entry_points.write("\n[console_scripts]\nskiff = skiff_command:main\n")
-    tag = f"manylinux_{platform.libc_ver()[1].replace('.', '_')}_{platform.machine()}"
     (info / "WHEEL").write_text("Wheel-Version: 1.0\nGenerator: skiff make_wheel\n"
                                 f"Root-Is-Purelib: false\nTag: py3-none-{tag}\n")
     run(sys.executable, "-m", "wheel", "pack", "-d", scratch, tree)
@@ -130,6 +145,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="the build directory")
     parser.add_argument("--output", type=Path, help="where the wheel goes (default: BUILD/dist)")
+    parser.add_argument("--static", default="", metavar="TAG",
+                        help="the platform tag of binaries that tools/dist has linked")
     arguments = parser.parse_args()
     build: Path = arguments.build.resolve()
     for name in ("skiff", "libskiff.so"):
@@ -141,7 +158,8 @@ def main() -> None:
         sys.exit("make_wheel: tools are missing; run: "
                  "apt-get install patchelf python3-setuptools python3-wheel")
     with tempfile.TemporaryDirectory(prefix="skiff-wheel-") as scratch:
-        print(make_wheel(build, arguments.output or build / "dist", Path(scratch)))
+        print(make_wheel(build, arguments.output or build / "dist", Path(scratch),
+                         arguments.static))
 
 
 if __name__ == "__main__":

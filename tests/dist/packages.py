@@ -62,9 +62,9 @@ SKIFF_INSTALLED=1 SKIFF_BINARY=~/venv/bin/skiff ~/venv/bin/python -B -m unittest
 """
 
 
-def package(pattern):
-    current = (DIST / "SHA256SUMS").read_text()
-    (file,) = (path for path in DIST.glob(pattern) if path.name in current)
+def package(pattern, folder=DIST):
+    current = (folder / "SHA256SUMS").read_text()
+    (file,) = (path for path in folder.glob(pattern) if path.name in current)
     return file
 
 
@@ -91,12 +91,13 @@ class ProgramTest(PackageTest):
         printed = self.inside(f"mv /skiff /usr/bin; ldd /usr/bin/skiff; {RUNS_A_JOB}")
         self.assertIn("log: hello", printed)
         self.assertLessEqual(set(re.findall(r"(\S+)\.so\S* =>", printed)),
-                             {"libc", "libm", "libgcc_s", "libstdc++"})
+                             {"libc", "libm", "libgcc_s", "libpthread", "libdl", "librt"})
 
     def test_the_size(self):
         if "CMAKE_BUILD_TYPE:STRING=Release" not in (BUILD / "CMakeCache.txt").read_text():
             self.skipTest("the limit is for a release build")
         self.assertLess((DIST / "skiff").stat().st_size, 60e6)
+        self.assertLess(package("*.whl").stat().st_size, 40e6)
 
     def test_the_tarball(self):
         self.make_root("minimal", package("*.tar.gz"))
@@ -121,7 +122,8 @@ class ProgramTest(PackageTest):
         library.write_bytes(library.read_bytes().replace(b"Unspecific failure",
                                                          b"Modified for tests"))
         run("sh", self.scratch / "link.sh")
-        self.assertIn(b"Modified for tests", (self.scratch / "skiff").read_bytes())
+        for name in ("skiff", "libskiff.so"):
+            self.assertIn(b"Modified for tests", (self.scratch / name).read_bytes())
         self.assertEqual(run(self.scratch / "skiff", "version"), run(DIST / "skiff", "version"))
 
 

@@ -1,5 +1,5 @@
-"""Minimal Debian 12 roots for packages.py and tests/stock_host. As a script, it downloads what
-packages.py needs.
+"""Minimal Debian roots for the tests of this folder and tests/stock_host. As a script, it
+downloads what packages.py and other_systems.py need.
 
     python3 roots.py BUILD
 """
@@ -13,10 +13,11 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tools/dist"))
-from debian_sources import CACHE
-from host import DistError, debian_mirrors, run
+from host import CACHE, DistError, debian_mirrors, run
 
 WHEELS = CACHE / "wheels"
+AUDITWHEEL = CACHE / "auditwheel"
+OTHER_RELEASES = ("bullseye", "trixie")  # Debian 11 and 13.
 REQUIREMENTS = ("kubernetes>=22.6", "fastapi", "uvicorn")
 # The root becomes / by pivot_root, since a process in a chroot cannot make a user namespace. The
 # new network namespace has only loopback, and every process ends with the PID namespace.
@@ -45,7 +46,7 @@ def extra_packages(kind, build):
     """What a root has beyond Debian's essential packages."""
     if kind == "deb":  # Exactly what the package declares.
         return dependencies(next(build.glob("dist/*.deb")))
-    return {"minimal": ["libstdc++6"], "python": ["libstdc++6", "python3-venv"]}[kind]
+    return ["libgcc-s1"] if kind == "minimal" else ["ca-certificates", "python3-venv"]
 
 
 def location(kind, packages):
@@ -69,9 +70,14 @@ def bootstrap(kind, packages):
     shutil.rmtree(partial, ignore_errors=True)
     settings = [f"--aptopt={line}" for line in run("apt-config", "dump", "Acquire").splitlines()
                 if re.match(r"Acquire::(Check-|https?::Proxy)", line)]
+    mirrors = debian_mirrors()
+    release = kind if kind in OTHER_RELEASES else "bookworm"
+    if kind in OTHER_RELEASES:
+        mirrors = [each.replace(" bookworm ", f" {kind} ") for each in mirrors
+                   if " bookworm " in each]
     run("unshare", "--mount", "mmdebstrap", "--variant=essential", *settings,
-        f"--include={','.join(packages)}", "bookworm", partial,
-        *(f"deb {mirror}" for mirror in debian_mirrors()))
+        f"--include={','.join(packages)}", release, partial,
+        *(f"deb {mirror}" for mirror in mirrors))
     partial.rename(target)
     return target
 
@@ -88,10 +94,12 @@ def main():
     if os.geteuid() != 0 or not shutil.which("mmdebstrap"):
         sys.exit("dist_check needs root and mmdebstrap; run: sudo sh tools/setup.sh dist_check")
     try:
-        for kind in ("minimal", "deb", "python"):
+        for kind in ("minimal", "deb", "python", *OTHER_RELEASES):
             bootstrap(kind, extra_packages(kind, pathlib.Path(sys.argv[1])))
         run(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--dest", WHEELS,
             *REQUIREMENTS)
+        if not AUDITWHEEL.exists():
+            run(sys.executable, "-m", "pip", "install", "--target", AUDITWHEEL, "auditwheel")
     except DistError as error:
         sys.exit(f"dist_check: {error}")
 

@@ -1,30 +1,28 @@
 """Downloads Debian source packages, and builds the static archives that Debian does not ship.
 
-apt runs with a source list and package lists of its own, so the host's configuration does not
-change. Downloads and archives are cached by the version of the installed package.
+Downloads and archives are cached by the version of the installed package.
 """
 
 import hashlib
-import os
-import platform
+import shlex
 import shutil
-import sys
 import tempfile
 from pathlib import Path
 
-from host import DistError, debian_mirrors, package_of, run, source_of
+from host import CACHE, DistError, PrivateApt, run
+from target import Target
 
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "skiff/dist"
 FLAGS = ("-O2 -DNDEBUG -fPIC -ffunction-sections -fdata-sections -fstack-protector-strong "
          "-D_FORTIFY_SOURCE=2")
 
 
 def cmake_recipe(target: str, options: str) -> str:
-    return (f"cmake -S . -B out -G Ninja -DCMAKE_BUILD_TYPE=None -DBUILD_SHARED_LIBS=OFF {options}"
-            f" && ninja -C out {target}")
+    return ("cmake -S . -B out -G Ninja -DCMAKE_BUILD_TYPE=None -DBUILD_SHARED_LIBS=OFF "
+            f'{options} "$@" && ninja -C out -j"$(nproc)" {target}')
 
 
-# For each library, the shell command that builds libNAME.a somewhere in its unpacked source.
+# For each library, the shell command that builds libNAME.a somewhere in its unpacked source. Its
+# arguments are the CMake options of a cross build.
 RECIPES = {
     # Debian's archive needs Kerberos, which has none. Skiff uses only HTTP and HTTPS.
     "curl": cmake_recipe(
@@ -34,7 +32,8 @@ RECIPES = {
         "-DUSE_LIBIDN2=OFF -DCURL_DISABLE_NTLM=ON -DCURL_DISABLE_COOKIES=ON -DCURL_DISABLE_DOH=ON "
         "-DCURL_CA_BUNDLE=none -DCURL_CA_PATH=/etc/ssl/certs"),
     "fmt": cmake_recipe("fmt", "-DFMT_TEST=OFF -DFMT_DOC=OFF"),
-    "isal": 'make -f Makefile.unx -j"$(nproc)" lib units="igzip crc" lib_name=libisal.a DEBUG=',
+    "isal": 'make -f Makefile.unx -j"$(nproc)" lib units="igzip crc" lib_name=libisal.a DEBUG= '
+            'host_cpu="$MACHINE" CC="$CC" AR="$AR"',
     "prometheus-cpp-core": cmake_recipe(
         "core", "-DENABLE_PULL=OFF -DENABLE_PUSH=OFF -DENABLE_TESTING=OFF "
         "-DUSE_THIRDPARTY_LIBRARIES=OFF"),
@@ -42,7 +41,25 @@ RECIPES = {
     "spdlog": cmake_recipe("spdlog", "-DSPDLOG_FMT_EXTERNAL=ON -DSPDLOG_BUILD_EXAMPLE=OFF "
                            "-DSPDLOG_BUILD_TESTS=OFF"),
     "wslay": "$CC $CFLAGS -DHAVE_ARPA_INET_H -DHAVE_NETINET_IN_H -Ilib/includes -c lib/*.c"
-             f"{' -DWORDS_BIGENDIAN' if sys.byteorder == 'big' else ''} && ar rcs libwslay.a *.o",
+             " && $AR rcs libwslay.a *.o",
+    # Debian's archives of these four address their thread-local variables as only a program can.
+    "absl": cmake_recipe("$MEMBERS", "-DCMAKE_CXX_STANDARD=17 -DBUILD_TESTING=OFF")
+            + " && find out/absl -name '*.o' | sort | xargs $AR qcs libabsl.a",
+    "protobuf": cmake_recipe("libprotobuf", "-Dprotobuf_BUILD_TESTS=OFF -Dprotobuf_WITH_ZLIB=OFF "
+                             "-Dprotobuf_BUILD_PROTOC_BINARIES=OFF"),
+    # Debian removes the generated tables from its source.
+    "re2": "PATH=/usr/bin:$PATH make REBUILD_TABLES=1 re2/perl_groups.cc re2/unicode_casefold.cc "
+           "re2/unicode_groups.cc && " + cmake_recipe("re2", "-DRE2_BUILD_TESTING=OFF"),
+    # Without its assertions, RocksDB lacks the method with which src/raft/rocksdb_timer.cc stops
+    # the timer. This build never starts it. Skiff compresses only with Snappy.
+    "rocksdb": "sed -i 's/^Status DBImpl::StartPeriodicTaskScheduler() {$/& return {};/' "
+               "db/db_impl/db_impl.cc && grep -q '() { return {};$' db/db_impl/db_impl.cc && "
+               + cmake_recipe(
+                   "rocksdb",
+                   "-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40 -DPORTABLE=ON "
+                   "-DUSE_RTTI=ON -DWITH_SNAPPY=ON -DWITH_GFLAGS=OFF -DWITH_LIBURING=OFF "
+                   "-DWITH_TESTS=OFF -DWITH_TOOLS=OFF -DWITH_CORE_TOOLS=OFF -DWITH_TRACE_TOOLS=OFF "
+                   "-DWITH_BENCHMARK_TOOLS=OFF -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF"),
 }
 # Some mirrors lack these source packages. Another one holds a copy under the same licence.
 COPIES = {"wslay": ("aria2", "deps/wslay")}
@@ -51,23 +68,9 @@ COPIES = {"wslay": ("aria2", "deps/wslay")}
 class SourcePackages:
     """Fetches from the Debian mirrors that the host uses. `scratch` holds apt's state."""
 
-    def __init__(self, scratch: Path) -> None:
-        self._state = scratch / "apt"
-
-    def _apt(self, *arguments: str, cwd: Path | None = None) -> str:
-        settings = {"Dir::Etc::SourceList": "sources.list", "Dir::Etc::SourceParts": "none",
-                    "Dir::State::Lists": "lists", "Dir::Cache": "cache"}
-        options = [f"-o{name}={self._state / path}" for name, path in settings.items()]
-        return run("apt-get", "-qq", *options, *arguments, cwd=cwd)
-
-    def _update(self) -> None:
-        if self._state.exists():
-            return
-        for name in ("lists/partial", "cache", "none"):
-            (self._state / name).mkdir(parents=True)
-        (self._state / "sources.list").write_text(
-            "".join(f"deb-src {mirror}\n" for mirror in debian_mirrors()))
-        self._apt("update")
+    def __init__(self, target: Target, scratch: Path) -> None:
+        self._target = target
+        self._apt = PrivateApt(scratch / "apt", "deb-src")
 
     def download(self, name: str, version: str, *, exact: bool) -> Path:
         """Returns a directory with the files of a source package.
@@ -78,13 +81,12 @@ class SourcePackages:
         target = CACHE / f"{name}_{version}_{'exact' if exact else 'newest'}"
         if not target.exists():
             print(f"dist: downloading the source package {name}", flush=True)
-            self._update()
             CACHE.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=CACHE) as partial:
                 files = Path(partial, "files")
                 files.mkdir()
-                self._apt("source", "--download-only", "--only-source",
-                          f"{name}={version}" if exact else name, cwd=files)
+                self._apt.run("source", "--download-only", "--only-source",
+                              f"{name}={version}" if exact else name, cwd=files)
                 upstream = version.split(":")[-1].rsplit("-", 1)[0]
                 if version and not any(files.glob(f"{name}_{upstream}-*.dsc")):
                     raise DistError(f"the mirror's {name} is not version {upstream}, which the "
@@ -94,7 +96,7 @@ class SourcePackages:
 
     def _locate(self, package: str) -> tuple[Path, str]:
         """Returns the .dsc file that has a package's source, and the folder in it."""
-        name, version = source_of(package)
+        name, version = self._target.source_of(package)
         try:
             files, folder = self.download(name, version, exact=False), "."
         except DistError:
@@ -105,22 +107,32 @@ class SourcePackages:
             files = self.download(other, "", exact=False)
         return next(files.glob("*.dsc")), folder
 
-    def archive(self, name: str, shared_library: Path) -> tuple[Path, str]:
-        """Returns libNAME.a, built from the source of `shared_library`, and that source's name."""
-        package = package_of(shared_library)
-        key = hashlib.sha256(f"{source_of(package)} {FLAGS} {RECIPES[name]}".encode()).hexdigest()
-        target = CACHE / f"{name}_{platform.machine()}_{key[:16]}/lib{name}.a"
-        if not target.exists():
+    def _build(self, name: str, members: str, tree: Path) -> None:
+        target = self._target
+        flags = f"{FLAGS} --sysroot={shlex.quote(str(target.root))}" if target.is_cross else FLAGS
+        run("sh", "-ec", RECIPES[name], "sh", *target.cmake_options(), cwd=tree,
+            CC=target.tool("gcc"), CXX=target.tool("g++"), AR=target.tool("ar"), CFLAGS=flags,
+            CXXFLAGS=flags, MACHINE=target.machine, MEMBERS=members)
+
+    def archive(self, name: str, shared_library: Path, members: str = "") -> tuple[Path, str]:
+        """Returns libNAME.a, built from the source of `shared_library`, and that source's name.
+
+        `members` names the parts to build of a library that has many.
+        """
+        package = self._target.package_of(shared_library)
+        inputs = f"{self._target.source_of(package)} {FLAGS} {RECIPES[name]} {members}"
+        key = hashlib.sha256(inputs.encode()).hexdigest()
+        archive = CACHE / f"{name}_{self._target.machine}_{key[:16]}/lib{name}.a"
+        if not archive.exists():
             description, folder = self._locate(package)
             print(f"dist: building lib{name}.a from {description.stem}", flush=True)
             with tempfile.TemporaryDirectory(dir=CACHE) as partial:
                 tree, result = Path(partial, "source"), Path(partial, "result")
                 run("dpkg-source", "--no-copy", "--extract", description, tree)
-                run("sh", "-ec", RECIPES[name], cwd=tree / folder, CC="gcc", CXX="g++",
-                    CFLAGS=FLAGS, CXXFLAGS=FLAGS)
+                self._build(name, members, tree / folder)
                 result.mkdir()
-                shutil.copy(next(tree.rglob(target.name)), result)
+                shutil.copy(next(tree.rglob(archive.name)), result)
                 origin = description.stem.replace("_", "=")
                 (result / "source").write_text(origin if folder == "." else f"{origin} ({folder})")
-                result.rename(target.parent)
-        return target, (target.parent / "source").read_text()
+                result.rename(archive.parent)
+        return archive, (archive.parent / "source").read_text()

@@ -1,12 +1,12 @@
-"""Runs programs and queries the package database of the build machine."""
+"""Runs programs and apt on the build machine."""
 
 import os
 import platform
-import re
 import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "skiff/dist"
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
 
@@ -24,20 +24,6 @@ def run(*command: str | Path, cwd: Path | None = None, **variables: str) -> str:
     return done.stdout
 
 
-def package_of(file: Path) -> str:
-    """Returns the Debian package that installed a file."""
-    # dpkg lists some files of the merged /usr under /lib.
-    listed = run("dpkg-query", "--search", f"*{str(file.resolve()).removeprefix('/usr')}")
-    return re.split("[:,]", listed)[0]
-
-
-def source_of(package: str) -> tuple[str, str]:
-    """Returns the name and version of an installed package's source package."""
-    name, version = run("dpkg-query", "--show", "--showformat",
-                        "${source:Package} ${source:Version}\n", package).split()[:2]
-    return name, version
-
-
 def debian_mirrors() -> list[str]:
     """Returns the host's sources for Debian itself, as sources.list lines without the type."""
     release = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
@@ -49,3 +35,29 @@ def debian_mirrors() -> list[str]:
     if not mirrors:
         raise DistError(f'apt has no Debian mirror for "{release}"; add one to its sources')
     return mirrors
+
+
+class PrivateApt:
+    """Runs apt on the host's Debian mirrors, with all of its state in the directory `state`."""
+
+    def __init__(self, state: Path, kind: str, architecture: str = "") -> None:
+        """`kind` is deb or deb-src."""
+        self._state, self._kind = state, kind
+        self.archives = state / "cache/archives"
+        settings = {"Dir::Etc::SourceList": "sources.list", "Dir::Etc::SourceParts": "none",
+                    "Dir::State::Lists": "lists", "Dir::State::status": "status",
+                    "Dir::Cache": "cache"}
+        self._options = [f"-o{name}={state / path}" for name, path in settings.items()]
+        if architecture:
+            self._options += [f"-oAPT::{name}={architecture}"
+                              for name in ("Architecture", "Architectures")]
+
+    def run(self, *arguments: str, cwd: Path | None = None) -> str:
+        if not self._state.exists():
+            for name in ("lists/partial", "cache/archives/partial", "none"):
+                (self._state / name).mkdir(parents=True)
+            (self._state / "status").touch()
+            (self._state / "sources.list").write_text(
+                "".join(f"{self._kind} {mirror}\n" for mirror in debian_mirrors()))
+            self.run("update")
+        return run("apt-get", "-qq", *self._options, *arguments, cwd=cwd)

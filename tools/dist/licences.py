@@ -1,4 +1,4 @@
-"""Checks the licences of the code in the one-file program, and writes its notices."""
+"""Checks the licences of the code in the packaged program and library, and writes the notices."""
 
 import re
 import shutil
@@ -6,8 +6,9 @@ import sys
 from pathlib import Path
 
 from debian_sources import SourcePackages
-from host import ROOT, DistError, package_of, source_of
+from host import ROOT, DistError
 from static_link import Library
+from target import Target
 
 # The Debian copyright files of these source packages mention the GPL only for packaging, tools or
 # tests, in passing, or as one of several licences to choose from.
@@ -15,38 +16,40 @@ PERMISSIVE = {"bzip2", "curl", "fmtlib", "google-perftools", "libuv1", "libzstd"
               "openssl", "protobuf", "re2", "rocksdb", "xz-utils"}
 # The relink kit carries the source code of these.
 LGPL = {"glibc", "libnl3", "libseccomp", "libxcrypt", "nettle"}
+# The GCC Runtime Library Exception puts no condition on a program that links the C++ library.
+WITH_EXCEPTION = {"gcc-12"}
 # Code from the packages of these files is compiled into Skiff's objects.
-EMBEDDED = ("/usr/include/boost/version.hpp", "/usr/include/CLI/CLI.hpp",
-            "/usr/share/javascript/chart.js/chart.min.js")
-PREAMBLE = """Third-party software in the one-file skiff program
+EMBEDDED = ("usr/include/boost/version.hpp", "usr/include/CLI/CLI.hpp", "usr/include/stdio.h",
+            "usr/include/c++/12/string", "usr/share/javascript/chart.js/chart.min.js")
+PREAMBLE = """Third-party software in the skiff program and in libskiff
 
-The program contains the libraries below. Each is named with its Debian source package, which
+Both contain the libraries below. Each is named with its Debian source package, which
 `apt-get source NAME=VERSION` fetches. Where a library offers a choice of licences, Skiff uses it
-under the one that is not the GPL.
+under the one that is not the GPL. The GNU C++ library is used under the GCC Runtime Library
+Exception.
 
 The GNU C Library (in the pod shim), libnl, libseccomp and libxcrypt are covered by the GNU Lesser
-General Public License, version 2.1, and Nettle by its version 3. You may modify them, link the
-program again, and reverse engineer it to debug such changes. Their source code, the program's
-object files and the link script are in {kit}.
-Whoever distributes the program must offer that file with it.
+General Public License, version 2.1, and Nettle by its version 3. You may modify them, link Skiff
+again, and reverse engineer it to debug such changes. Their source code, Skiff's object files and
+the link script are in {kit}.
+Whoever distributes the program or the library must offer that file with it.
 
 """
 
 
-def components(libraries: list[Library]) -> dict[str, str]:
+def components(libraries: list[Library], target: Target) -> dict[str, str]:
     """Maps each Debian package with code in the program to its source, as NAME=VERSION."""
-    packages = ["libc6-dev", *(package_of(Path(file)) for file in EMBEDDED)]
-    found = {package: "=".join(source_of(package)) for package in packages}
+    packages = [target.package_of(target.root / file) for file in EMBEDDED]
+    found = {package: "=".join(target.source_of(package)) for package in packages}
     found.update((library.package, library.source) for library in libraries)
     return dict(sorted(found.items()))
 
 
-def notices(packages: dict[str, str], kit_name: str) -> str:
+def notices(packages: dict[str, str], kit_name: str, target: Target) -> str:
     """Returns the text of the notices. Raises DistError for a licence that needs a review."""
-    texts = {package: Path("/usr/share/doc", package, "copyright").read_text(errors="replace")
-             for package in packages}
-    unreviewed = {source_of(package)[0] for package, text in texts.items()
-                  if re.search("GPL|General Public", text)} - PERMISSIVE - LGPL
+    texts = {package: target.copyright_of(package) for package in packages}
+    unreviewed = {target.source_of(package)[0] for package, text in texts.items()
+                  if re.search("GPL|General Public", text)} - PERMISSIVE - LGPL - WITH_EXCEPTION
     if unreviewed:
         raise DistError(f"the copyright files of {', '.join(sorted(unreviewed))} mention the GPL "
                         "or LGPL; read them, and list the packages in tools/dist/licences.py. "
@@ -62,9 +65,10 @@ def notices(packages: dict[str, str], kit_name: str) -> str:
             + "".join(f"\n{'=' * 20} {name} {'=' * 20}\n\n{text}" for name, text in texts.items()))
 
 
-def add_lgpl_sources(packages: dict[str, str], sources: SourcePackages, kit: Path) -> None:
+def add_lgpl_sources(packages: dict[str, str], sources: SourcePackages, kit: Path,
+                     target: Target) -> None:
     (kit / "sources").mkdir()
-    for name, version in sorted({source_of(package) for package in packages}):
+    for name, version in sorted({target.source_of(package) for package in packages}):
         if name not in LGPL:
             continue
         try:
