@@ -26,6 +26,11 @@ inline constexpr char kStopSignalAnnotation[] = "skiff.dev/stop-signal";
 inline constexpr char kHostGatewayAnnotation[] = "skiff.dev/host-gateway";
 // A pod gets the address of an earlier pod of its node and namespace that had the same value.
 inline constexpr char kKeepAddressAnnotation[] = "skiff.dev/keep-address";
+// Lowers the pod's limit on processes and threads.
+inline constexpr char kPidsLimitAnnotation[] = "skiff.dev/pids-limit";
+// VOLUME:OPTION,... for emptyDir volumes in memory, separated by spaces. The options are noexec,
+// mode=OCTAL, uid=ID and gid=ID. A volume that is listed is always nosuid and nodev.
+inline constexpr char kTmpfsOptionsAnnotation[] = "skiff.dev/tmpfs-options";
 
 // Empty if the pod does not have it.
 inline std::string PodAnnotation(const corev1::Pod& pod, const char* key) {

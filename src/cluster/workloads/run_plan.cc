@@ -10,9 +10,12 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "api/codec.h"
+#include "api/container_annotations.h"
 #include "api/json_value.h"
+#include "api/pod_isolation.h"
 #include "base/rng.h"
 #include "base/status.h"
+#include "client/job_queue.h"
 #include "client/run_protocol.h"
 #include "cluster/workloads/job_manifest.h"
 
@@ -20,7 +23,6 @@ namespace skiff::cluster {
 namespace {
 
 constexpr char kDefaultRunDir[] = "/work";
-constexpr char kRunQueueLabel[] = "skiff.dev/queue";
 constexpr size_t kMaxRunPathBytes = 1024;
 constexpr size_t kMaxRunOutputs = 100;
 constexpr size_t kMaxInputNameBytes = 1 << 20;  // Of all paths together.
@@ -168,11 +170,11 @@ class RunPlanner {
     auto& limits = *Main().mutable_resources()->mutable_limits();
     if (options_.gpus > 0) limits[options_.gpu_resource].set_string(absl::StrCat(options_.gpus));
     if (!options_.disk.empty()) limits["ephemeral-storage"].set_string(options_.disk);
-    if (options_.pids > 0) AnnotatePod("skiff.dev/pids-limit", absl::StrCat(options_.pids));
-    if (options_.strict) AnnotatePod("skiff.dev/strict", "true");
+    if (options_.pids > 0) AnnotatePod(api::kPidsLimitAnnotation, absl::StrCat(options_.pids));
+    if (options_.strict) AnnotatePod(api::kStrictAnnotation, "true");
     if (options_.user_namespace) Pod().set_host_users(false);
     if (!options_.network) {
-      AnnotatePod("skiff.dev/network", "none");
+      AnnotatePod(api::kPodNetworkAnnotation, api::kNoNetwork);
       Pod().set_automount_service_account_token(false);
       Pod().set_enable_service_links(false);
     }
@@ -348,18 +350,20 @@ class RunPlanner {
   void SetStart() {
     const bool queued = !options_.queue.empty();
     if (options_.priority != 0) {
-      AnnotateJob("skiff.dev/queue-priority", absl::StrCat(options_.priority));
+      AnnotateJob(client::kQueuePriorityAnnotation, absl::StrCat(options_.priority));
     }
-    if (!options_.queue_user.empty()) AnnotateJob("skiff.dev/queue-user", options_.queue_user);
+    if (!options_.queue_user.empty())
+      AnnotateJob(client::kQueueUserAnnotation, options_.queue_user);
     if (queued || !plan_.secrets.empty()) job_.mutable_spec()->set_suspend(true);
     if (plan_.secrets.empty()) {
-      if (queued) (*job_.mutable_metadata()->mutable_labels())[kRunQueueLabel] = options_.queue;
+      if (queued)
+        (*job_.mutable_metadata()->mutable_labels())[client::kQueueLabel] = options_.queue;
       return;
     }
     AnnotateJob(client::kRunUploadingAnnotation, "true");
     plan_.start_patch = absl::StrCat(
         R"({"metadata":{"annotations":{")", client::kRunUploadingAnnotation, R"(":null})",
-        queued ? absl::StrCat(R"(,"labels":{")", kRunQueueLabel,
+        queued ? absl::StrCat(R"(,"labels":{")", client::kQueueLabel,
                               "\":", api::JsonString(options_.queue), "}}}")
                : R"(},"spec":{"suspend":false}})");
   }

@@ -6,9 +6,11 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "api/codec.h"
+#include "api/container_annotations.h"
 #include "api/containers.h"
 #include "api/errors.h"
 #include "api/patch.h"
+#include "api/pod_isolation.h"
 #include "base/sandbox_words.h"
 #include "base/status.h"
 #include "runtime/linux/head/session_protocol.h"
@@ -93,9 +95,9 @@ absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, 
   corev1::PodSpec* spec = pod.mutable_spec();
   if (!portable) {
     auto& annotations = *meta->mutable_annotations();
-    if (!options.network) annotations["skiff.dev/network"] = "none";
-    if (options.strict) annotations["skiff.dev/strict"] = "true";
-    if (options.pids > 0) annotations["skiff.dev/pids-limit"] = absl::StrCat(options.pids);
+    if (!options.network) annotations[api::kPodNetworkAnnotation] = api::kNoNetwork;
+    if (options.strict) annotations[api::kStrictAnnotation] = "true";
+    if (options.pids > 0) annotations[api::kPidsLimitAnnotation] = absl::StrCat(options.pids);
     // The cluster's default may be `process`, which runs in the host's file system.
     spec->set_runtime_class_name("linux");
   }
