@@ -2,23 +2,13 @@
 
 #include <filesystem>
 #include <optional>
-#include <vector>
 
+#include "base/list_directory.h"
 #include "network/node_namespace.h"
 #include "runtime/linux/records.h"
 
 namespace skiff::cluster {
 namespace {
-
-std::vector<std::filesystem::path> EntriesOfDirectory(const std::filesystem::path& directory) {
-  std::vector<std::filesystem::path> out;
-  std::error_code error;
-  for (auto entry = std::filesystem::directory_iterator(directory, error);
-       !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
-    out.push_back(entry->path());
-  }
-  return out;
-}
 
 // `node_file` is DATA_DIR/nodes/NODE or a path below it. Returns DATA_DIR if that is `data_dir`.
 std::optional<std::string> SpellingIn(const std::string& node_file, const std::string& data_dir) {
@@ -31,9 +21,11 @@ std::optional<std::string> SpellingIn(const std::string& node_file, const std::s
 }
 
 std::optional<std::string> SpellingOfRunningPod(const std::string& data_dir) {
-  for (const std::filesystem::path& node : EntriesOfDirectory(data_dir + "/nodes")) {
+  const std::filesystem::path nodes = data_dir + "/nodes";
+  for (const std::string& node : ListDirectory(nodes)) {
     for (const char* runtime_name : {"linux", "process"}) {
-      for (const std::filesystem::path& pod : EntriesOfDirectory(node / runtime_name)) {
+      for (const std::string& uid : ListDirectory(nodes / node / runtime_name)) {
+        const std::filesystem::path pod = nodes / node / runtime_name / uid;
         if (runtime::LivingHead(pod) == 0) continue;
         const std::string logs = runtime::ParseFields(runtime::ReadRecord(pod / "pod"))["log_dir"];
         if (auto spelling = SpellingIn(logs, data_dir)) return spelling;
