@@ -114,29 +114,8 @@ std::vector<std::string> VisibleLayers(const std::vector<std::string>& layer_dir
 }
 
 StackedEntry FindStacked(const std::vector<std::string>& layer_dirs, absl::string_view path) {
-  std::vector<StackedEntry> dirs = {StackedRoot(layer_dirs)};
-  std::deque<std::string> rest = absl::StrSplit(path, '/');
-  for (int links = 0; !rest.empty();) {
-    const std::string name = std::move(rest.front());
-    rest.pop_front();
-    if (name == ".." && dirs.size() > 1) dirs.pop_back();
-    if (name.empty() || name == "." || name == "..") continue;
-    StackedEntry entry = StackedChild(dirs.back(), name);
-    if (entry.paths.empty() || links > kMaxSymlinks) return {};
-    if (S_ISDIR(entry.info.st_mode)) {
-      dirs.push_back(std::move(entry));
-    } else if (S_ISLNK(entry.info.st_mode)) {
-      std::error_code error;
-      const std::string target = std::filesystem::read_symlink(entry.paths[0], error);
-      if (target.starts_with('/')) dirs.resize(1);
-      const std::vector<std::string> parts = absl::StrSplit(target, '/');
-      rest.insert(rest.begin(), parts.begin(), parts.end());
-      ++links;
-    } else {
-      return rest.empty() ? entry : StackedEntry();
-    }
-  }
-  return dirs.back();
+  const absl::StatusOr<LayeredPath> found = ResolveLayeredPath(layer_dirs, path);
+  return found.ok() ? found->entry : StackedEntry();
 }
 
 std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::string_view path,
@@ -151,7 +130,10 @@ std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::st
 absl::StatusOr<LayeredPath> ResolveLayeredPath(const std::vector<std::string>& layer_dirs,
                                                absl::string_view path) {
   std::vector<StackedEntry> entries = {StackedRoot(layer_dirs)};
-  entries.back().info.st_mode = S_IFDIR;
+  // The root has no attributes of its own.
+  const auto mode_of_last = [&entries]() -> mode_t {
+    return entries.size() == 1 ? S_IFDIR : entries.back().info.st_mode;
+  };
   std::vector<std::string> names;
   std::deque<std::string> rest = absl::StrSplit(path, '/');
   for (int links = 0; !rest.empty();) {
@@ -162,7 +144,7 @@ absl::StatusOr<LayeredPath> ResolveLayeredPath(const std::vector<std::string>& l
       names.pop_back();
     }
     if (name.empty() || name == "." || name == "..") continue;
-    if (!entries.back().paths.empty() && !S_ISDIR(entries.back().info.st_mode)) {
+    if (!entries.back().paths.empty() && !S_ISDIR(mode_of_last())) {
       return absl::InvalidArgumentError(
           absl::StrCat("/", absl::StrJoin(names, "/"), " is not a directory in the image"));
     }
@@ -184,11 +166,10 @@ absl::StatusOr<LayeredPath> ResolveLayeredPath(const std::vector<std::string>& l
     const std::vector<std::string> parts = absl::StrSplit(target, '/');
     rest.insert(rest.begin(), parts.begin(), parts.end());
   }
-  const mode_t mode = entries.back().info.st_mode;
+  const mode_t mode = mode_of_last();
   using Kind = LayeredPath::Kind;
-  return LayeredPath{absl::StrJoin(names, "/"), mode == 0       ? Kind::kMissing
-                                                : S_ISDIR(mode) ? Kind::kDirectory
-                                                                : Kind::kOther};
+  const Kind kind = mode == 0 ? Kind::kMissing : S_ISDIR(mode) ? Kind::kDirectory : Kind::kOther;
+  return LayeredPath{absl::StrJoin(names, "/"), kind, std::move(entries.back())};
 }
 
 absl::StatusOr<bool> BuildParentsLayer(const std::vector<std::string>& layer_dirs,

@@ -29,7 +29,7 @@ struct StackedEntry {
 // Looks a name up as overlayfs does. The result has no paths if the name does not exist.
 StackedEntry StackedChild(const StackedEntry& dir, absl::string_view name,
                           bool through_opaque = false);
-// The same for a path. Symbolic links resolve across layers and never leave the image.
+// The same for a path, which ResolveLayeredPath resolves.
 StackedEntry FindStacked(const std::vector<std::string>& layer_dirs, absl::string_view path);
 
 // Returns at most `max_bytes` of the regular file at `path`, or "" if there is none. Symbolic links
@@ -40,6 +40,7 @@ std::string ReadLayeredFile(const std::vector<std::string>& layer_dirs, absl::st
 struct LayeredPath {
   std::string path;  // Without symbolic links and without a leading slash; "" is the root.
   enum class Kind { kMissing, kDirectory, kOther } kind = Kind::kMissing;
+  StackedEntry entry;
 };
 // Resolves `path` as a container would, also where its end does not exist yet. kInvalidArgument: a
 // file is in the way, or the links form a loop. Without root, call it within AsFileOwner.
