@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <deque>
 #include <filesystem>
+#include <optional>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -61,7 +63,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
 
   void Begin(bool ended) {
     // What was dropped of the log is behind every offset of it.
-    skipped_ = DroppedBytes(path_);
+    skipped_ = position_ = DroppedBytes(path_);
     ReportDroppedBytes();
     for (UniqueFd& file : OpenFiles()) files_.push_back(std::move(file));
     complete_ = !options_.follow || ended || uv_loop_ == nullptr;
@@ -130,6 +132,28 @@ class Follower : public std::enable_shared_from_this<Follower> {
                       " bytes of stdout and stderr\n"));
   }
 
+  // Adds a line for the files that rotation has deleted before they were opened. The next file
+  // begins at `resumed_at`. A reader of a tail has not counted the bytes before it.
+  void ReportGap(int64_t resumed_at) {
+    const int64_t lost = resumed_at - position_;
+    if (lost <= 0) return;
+    const bool exact = !options_.tail_lines || counted_from_gap_;
+    position_ = resumed_at;
+    counted_from_gap_ = true;
+    pending_.clear();
+    skipped_ += lost;
+    if (skipped_ <= options_.offset_bytes) return;
+    std::string line = std::exchange(partial_, false) ? "\n" : "";
+    if (options_.timestamps) {
+      char start[64] = "";
+      const ssize_t size = pread(files_.front().get(), start, sizeof start, 0);
+      const absl::string_view next(start, static_cast<size_t>(std::max<ssize_t>(size, 0)));
+      absl::StrAppend(&line, next.substr(0, next.find(' ') + 1));
+    }
+    Emit(absl::StrCat(line, "skiff: this reader fell behind, and log rotation dropped ",
+                      exact ? "" : "up to ", lost, " bytes of stdout and stderr here\n"));
+  }
+
   std::vector<UniqueFd> OpenFiles() const {
     std::vector<UniqueFd> out = OpenLog(path_);
     if (options_.tail_lines) SkipToTail(*options_.tail_lines, &out);
@@ -150,6 +174,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
       // The old file is complete when the next one is there: its writer writes to one at a time.
       if (!ReadFile(files_.front().get())) return;
       files_.pop_front();
+      if (const auto resumed_at = std::exchange(gap_end_, std::nullopt)) ReportGap(*resumed_at);
     }
     if (complete_) Finish(absl::OkStatus());
   }
@@ -170,6 +195,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
       return fstat(file.get(), &shown) == 0 && shown.st_ino == read.st_ino;
     });
     if (known.base() == all.end()) return false;
+    if (known == all.rend()) gap_end_ = DroppedBytes(path_);
     std::move(known.base(), all.end(), std::back_inserter(files_));
     if (inotify_.valid()) Watch();
     return true;
@@ -199,6 +225,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
   void Render(absl::string_view raw, std::string* out) {
     LogLine line;
     if (!ParseLogLine(raw, &line)) return;
+    position_ += static_cast<int64_t>(line.text.size()) + (line.whole ? 1 : 0);
     const bool is_stderr = raw.substr(line.time.size() + 1, 6) == "stderr";
     if (is_stderr ? options_.omit_stderr : options_.omit_stdout) return;
     if (options_.since) {
@@ -258,6 +285,10 @@ class Follower : public std::enable_shared_from_this<Follower> {
   bool finished_ = false;
   bool partial_ = false;
   int64_t skipped_ = 0;
+  int64_t position_ = 0;  // In the container's output, of both streams.
+  bool counted_from_gap_ = false;
+  // Set if rotation has deleted the file that is being read: the position of the next file.
+  std::optional<int64_t> gap_end_;
   int64_t sent_ = 0;
   size_t on_the_way_ = 0;  // Bytes that the reader was not called with yet.
   bool paused_ = false;
