@@ -26,9 +26,11 @@
 #include "node/pod_token.h"
 #include "node/storage_references.h"
 #include "node/storage_volumes.h"
+#include "node/tmpfs_options.h"
 #include "node/volume_files.h"
 #include "runtime/file_tree.h"
 #include "runtime/rootless/id_mapping.h"
+#include "runtime/rootless/mount_flags.h"
 
 namespace skiff::node {
 namespace {
@@ -184,7 +186,7 @@ bool IsTmpfs(const std::string& path) {
 
 // Once: after that its modes and owners are the containers' own.
 absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
-                          std::optional<int64_t> group) {
+                          std::optional<int64_t> group, const TmpfsOptions& options) {
   const corev1::EmptyDirVolumeSource& source = volume.volume_source().empty_dir();
   if (!source.medium().empty() && source.medium() != "Memory") {
     return absl::InvalidArgumentError(
@@ -201,7 +203,9 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
     // Sticky, as the kernel makes them and kubelets leave them.
     std::string data = group ? absl::StrCat("mode=3777,gid=", *group) : "mode=1777";
     if (limit.Value() > 0) absl::StrAppend(&data, ",size=", limit.Value());
-    if (mount("tmpfs", dir.c_str(), "tmpfs", MS_NOSUID | MS_NODEV, data.c_str()) != 0) {
+    data += options.MountData();
+    const unsigned long flags = MS_NOSUID | MS_NODEV | options.flags;
+    if (mount("tmpfs", dir.c_str(), "tmpfs", flags, data.c_str()) != 0) {
       return ErrnoStatus(errno, "mount a tmpfs");
     }
     return absl::OkStatus();
@@ -215,6 +219,8 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
     }
     chmod(whole.c_str(), 02777);
   }
+  SKIFF_RETURN_IF_ERROR(options.ApplyToDirectory(whole));
+  if (options.flags != 0) SKIFF_RETURN_IF_ERROR(runtime::RecordMountFlags(dir, options.flags));
   return rename(whole.c_str(), dir.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, dir);
 }
 
@@ -247,6 +253,8 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
     SKIFF_RETURN_IF_ERROR(FilesOf(in, volume).status());
     return dir;
   }
+  SKIFF_ASSIGN_OR_RETURN(const TmpfsOptions tmpfs,
+                         TmpfsOptionsOf(in.pod, volume.name(), in.places.on_host));
   if (source.has_host_path()) {
     SKIFF_RETURN_IF_ERROR(CheckHostPath(source.host_path()));
     return source.host_path().path();
@@ -257,7 +265,7 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
       SKIFF_ASSIGN_OR_RETURN(place, PlaceOnPodDisk(in.pod, in.places, dir));
     }
     SKIFF_RETURN_IF_ERROR(
-        runtime::AsFileOwner([&] { return MakeEmptyDir(volume, place, GroupOf(in.pod)); }));
+        runtime::AsFileOwner([&] { return MakeEmptyDir(volume, place, GroupOf(in.pod), tmpfs); }));
     return place;
   }
   SKIFF_ASSIGN_OR_RETURN(const auto files, FilesOf(in, volume));

@@ -182,6 +182,18 @@ class Containers(Case):
                                "cat /disk/log", mounts, volumes=volumes, securityContext=user)
             self.assertEqual(said.split(), expected.split())
 
+    def test_tmpfs_options(self):
+        cluster = self.open()
+        script = ("for d in /a /b; do cat /bin/busybox >$d/busybox; chmod +x $d/busybox; "
+                  "$d/busybox echo ran 2>/dev/null || echo denied; done; busybox stat -c %a /a; "
+                  "grep -c ' /[ab] .*nosuid,nodev' /proc/mounts")
+        mounts = {"volumeMounts": [{"name": name, "mountPath": f"/{name}"} for name in "ab"]}
+        volumes = [{"name": name, "emptyDir": {"medium": "Memory"}} for name in "ab"]
+        cluster.create(annotated(pod("options", script, mounts, volumes=volumes),
+                                 **{"tmpfs-options": "a:noexec,mode=750 b:"}))
+        said = b"".join(cluster.follow_logs("options", start_timeout=PATIENCE))
+        self.assertEqual(said.decode().split(), ["denied", "ran", "750", "2"])
+
     def test_probes_exec_restart_and_adoption(self):
         data = tempfile.mkdtemp()
         cluster = self.open(data_dir=data)

@@ -23,6 +23,7 @@
 #include "runtime/linux/overlay.h"
 #include "runtime/linux/pod_users.h"
 #include "runtime/rootless/launch.h"
+#include "runtime/rootless/mount_flags.h"
 #include "runtime/sysctls.h"
 
 namespace skiff::runtime {
@@ -204,6 +205,10 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
                      const std::vector<PlannedMount>& mounts, const Script& after_pivot,
                      Script* script) {
   script->Step({"slave"});
+  for (const PlannedMount& each : mounts) {
+    if (!Rootless() || each.mount.volume.empty()) continue;
+    SKIFF_RETURN_IF_ERROR(AddRecordedMountFlags(each.mount.source, script));
+  }
   OpenMountSources(mounts, script);
   if (pod.user_namespace) MapMountSources(mounts, script);
   if (Rootless()) OpenRootlessKernelMounts(container, pids, mounts.size(), script);
