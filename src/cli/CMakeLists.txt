@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc compose/*.cc)
 # The fuzzer links the part of `skiff compose` that needs no cluster.
-set(needs_cluster "/compose/(compose|deployed_project|image_build|removal)\\.cc$")
+set(needs_cluster "/compose/(compose|deployed_project|image_build|removal|separation)\\.cc$")
 file(GLOB compose_sources CONFIGURE_DEPENDS compose/*.cc)
 list(FILTER compose_sources EXCLUDE REGEX ${needs_cluster})
 list(REMOVE_ITEM sources ${compose_sources})

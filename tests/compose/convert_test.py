@@ -139,7 +139,7 @@ models: {}
 services:
   my_db:
     image: app
-    ulimits: {nofile: 1}
+    ulimits: {nofile: 65536, memlock: -1}
     mac_address: 02:00:00:00:00:01
     deploy: {placement: {constraints: [x]}}
     networks: {net: {ipv4_address: 10.0.0.2}}
@@ -175,6 +175,80 @@ networks: {net: {enable_ipv6: true}, unused: {driver: x}}
         self.container("networks: [n]", top="networks: {n: }")
         self.assertNotIn("skiff.dev/strict", annotations())
 
+    def test_tmpfs_options(self):
+        pod = self.pod("tmpfs: ['/a:noexec,nosuid,mode=0700,uid=7', '/b:exec'], shm_size: 1m,"
+                       "volumes: [{type: tmpfs, target: /c, tmpfs: {mode: 01770}}]")
+        self.assertEqual([each["mountPath"] for each in pod["containers"][0]["volumeMounts"]],
+                         ["/a", "/b", "/c", "/dev/shm"])
+        annotations = self.objects["Deployment/a"]["spec"]["template"]["metadata"]["annotations"]
+        self.assertEqual(annotations["skiff.dev/tmpfs-options"].split(), [
+            "volume-1:noexec,mode=700,uid=7", "volume-2:", "volume-3:noexec,mode=1770",
+            "volume-4:noexec"])
+        self.assertEqual(self.warnings, [])
+        self.pod("volumes: [{type: tmpfs, target: /c, tmpfs: {mode: 1777}}]")
+        self.assertIn("1777 is decimal and means 03361", self.warnings[0])
+
+    def test_what_isolates_is_never_only_a_warning(self):
+        volume, network = "volumes: [data:/d]", "networks: [n]"
+        for service, top, message in [
+                ("readonly: true", "", "did you mean read_only?"),
+                ("cap-drop: [ALL]", "", "did you mean cap_drop?"),
+                (network, "networks: {n: {Internal: true}}", "did you mean internal?"),
+                ("networks: {default: {internal: true}}", "", "does not belong here"),
+                ("cpuset: '0'", "", "cpuset: Skiff cannot enforce"),
+                ("cgroup_parent: small", "", "cgroup_parent: Skiff cannot enforce"),
+                ("blkio_config: {device_read_bps: [{path: /dev/a, rate: 1}]}", "", "cannot enforce"),
+                ("ulimits: {nproc: {soft: 5, hard: 9}}", "", "nproc: Skiff cannot enforce"),
+                ("ulimits: {fsize: 100000}", "", "fsize: Skiff cannot enforce"),
+                ("volumes: ['/a:/a:RO']", "", "cannot apply the option RO"),
+                ("tmpfs: '/a:nr_inodes=5'", "", "cannot apply the option nr_inodes"),
+                ("volumes: [{type: bind, source: /a, target: /a, bind: {recursive: disabled}}]", "",
+                 "cannot hide the mounts"),
+                (volume, "volumes: {data: {driver_opts: {o: 'bind,noexec', device: /a}}}",
+                 "cannot apply the option noexec"),
+                (volume, "volumes: {data: {driver_opts: {type: tmpfs, device: tmpfs}}}", "on disk"),
+                (network, "networks: {n: {driver_opts: "
+                 "{com.docker.network.bridge.gateway_mode_ipv4: isolated}}}", "cannot isolate")]:
+            done = self.run_convert(f"services: {{a: {{image: app, {service}}}}}\n{top}")
+            self.assertEqual((done.returncode, done.stdout), (1, ""), service)
+            self.assertIn(message, done.stderr)
+        self.assertEqual(self.container("cpus: 0.0001, storage_opt: {size: 1g}")["resources"]
+                         ["limits"], {"cpu": "1m", "ephemeral-storage": "1Gi"})
+
+    def test_networks_are_known_by_their_names(self):
+        def policies(first, second, top=""):
+            return [name for name in self.convert(
+                f"services: {{a: {{image: app, {first}}}, b: {{image: app, {second}}}}}\n{top}")
+                if name.startswith("NetworkPolicy/")]
+
+        self.assertEqual(len(policies("network_mode: bridge", "")), 2)
+        self.assertEqual(policies("network_mode: bridge", "network_mode: bridge"), [])
+        self.assertEqual(policies("networks: [n]", "",
+                                  "networks: {n: {external: true, name: my_app_default}}"), [])
+
+    def test_values_that_docker_compose_takes(self):
+        pod = self.pod(
+            "restart: '', stop_signal: '', hostname: '', read_only: y, mem_limit: -1, shm_size: 0,"
+            "stop_grace_period: 1d1s, entrypoint: [''], command: [run], extra_hosts: "
+            "['h:10.0.0.1,10.0.0.2'], healthcheck: {test: a, interval: 0s, retries: 0}, volumes: "
+            "['/a:/x/../b//c', {type: bind, source: /absent, target: /b/c/., "
+            "bind: {create_host_path: false}}]")
+        container = pod["containers"][0]
+        self.assertNotIn("hostname", pod)
+        self.assertEqual(pod["terminationGracePeriodSeconds"], 86401)
+        self.assertEqual([each["ip"] for each in pod["hostAliases"]], ["10.0.0.1", "10.0.0.2"])
+        self.assertEqual([each["hostPath"] for each in pod["volumes"]],
+                         [{"path": "/absent", "type": "Directory"}])
+        self.assertEqual(container["volumeMounts"][0]["mountPath"], "/b/c")
+        self.assertEqual(container["command"], ["run"])
+        self.assertEqual(container["securityContext"], {"readOnlyRootFilesystem": True})
+        probe = container["readinessProbe"]
+        self.assertEqual((probe["periodSeconds"], probe["failureThreshold"]), (30, 3))
+        self.assertEqual(
+            self.environment("env_file: a.env, environment: {C: '${NO:-{}'}",
+                             files={"a.env": "A\u00a0=\u00a0'1'\n\u00a0B=2\u00a0"}),
+            {"A": "1", "B": "2", "C": "{"})
+
     def test_links_and_shared_volumes(self):
         objects = self.convert("""
 services:
@@ -197,6 +271,9 @@ volumes: {data: , files: {driver_opts: {type: nfs, o: addr=192.0.2.9, device: ":
         done = self.run_convert("services: {a: {image: app, volumes: [db_data:/d]}}\n"
                                 "volumes: {db_data: , db-data: }")
         self.assertIn("db_data and db-data both need the name db-data", done.stderr)
+        done = self.run_convert("services: {a: {image: app, volumes: [data:/d, other:/e]}}\n"
+                                "volumes: {data: , other: {name: data}}")
+        self.assertIn("data and my-app_data both need the name data", done.stderr)
         done = self.run_convert("services: {a: {image: app}}", "-p", "\u043c\u0438\u0440")
         self.assertIn("has no ASCII letter or digit", done.stderr)
 
@@ -221,6 +298,12 @@ volumes: {data: , files: {driver_opts: {type: nfs, o: addr=192.0.2.9, device: ":
                 ("userns_mode: auto", 'services.a.userns_mode: "auto" is not supported'),
                 ("user: '4294967296'", "services.a.user: expected a name, or a number"),
                 ("stop_signal: SIGNONE", "services.a.stop_signal: expected a signal"),
+                ("ports: ['localhost:80:80']", '"localhost" is not an IP address'),
+                ("scale: 2, deploy: {replicas: 3}", "differs from services.a.deploy.replicas"),
+                ("mem_limit: 1g, deploy: {resources: {limits: {memory: 2g}}}", "it differs from"),
+                ("tmpfs: /a, volumes: [/x:/a]", "a mount with the same target"),
+                ("tmpfs: '/a:mode=999'", "expected an octal number"),
+                ("environment: ['A =1']", "ends with a space"),
                 ("ports: [", "compose.yaml: line 1")]:
             done = self.run_convert(f"services: {{a: {{image: app, {service}}}}}")
             self.assertEqual((done.returncode, done.stdout), (1, ""), service)

@@ -143,7 +143,20 @@ class Loading(unittest.TestCase):
         self.assertEqual(found["web"]["environment"], {"A": '"$B" # c', "V": "1.10"})
         self.assertIn("Docker Compose reads it as 1.1;", self.warnings)
 
+    def test_a_file_that_is_included_twice_counts_once(self):
+        self.assertEqual(self.images({
+            "compose.yaml": "include: [a.yaml, b.yaml]", "a.yaml": "include: [c.yaml]",
+            "b.yaml": "include: [c.yaml]",
+            "c.yaml": "services: {web: {image: app, post_start: [{command: a}]}}"}), ["app"])
+
+    def test_thousands_of_includes_are_within_the_limits(self):
+        files = {f"{i}.yaml": f"volumes: {{v{i}: }}" for i in range(3000)}
+        self.assertEqual(
+            self.images(files | {"compose.yaml": f"include: [{', '.join(files)}]\n{BASE}"}), ["app"])
+
     def test_errors(self):
+        self.assert_refused({"compose.yaml": BASE, ".env": "A=1\n\u201cB\u201d=2"},
+                            "line 2: expected NAME=VALUE")
         self.assert_refused("services: {a: {extends: b}, b: {extends: a}}", "it leads to a cycle")
         self.assert_refused("services: {a: {extends: b}}", 'has no service "b"')
         self.assert_refused("services: {a: {extends: {file: no.yaml, service: a}}}", "No such file")
@@ -164,6 +177,10 @@ class Loading(unittest.TestCase):
         self.assert_refused(BASE + "x: " + "[" * 100_000 + "]" * 100_000, "nested deeper than 200")
         doubling = "V0=xxxxxxxxxx\n" + "".join(f"V{i}=$V{i - 1}$V{i - 1}\n" for i in range(1, 41))
         self.assert_refused({"compose.yaml": BASE, ".env": doubling}, "the limit of 64 MiB")
+        self.assert_refused({"compose.yaml": BASE, ".env": "\n" * 3_000_000}, "the limit of 64 MiB")
+        self.assert_refused({"compose.yaml": "services: {a: {image: a, env_file: big.env}}",
+                             "big.env": "\n".join(doubling.splitlines()[:19])},
+                            "Deployment a exceeds the limit of 3 MiB")
         self.assert_refused("services: {a: {image: a, env_file: /dev/zero}}", "the limit of 8 MiB")
         self.assert_refused("services:\n" + "".join(f" s{i}: {{}}\n" for i in range(10_001)),
                             "the limit of 10000 services")

@@ -88,6 +88,70 @@ networks: {{closed: {{internal: true}}}}""")
             eventually(lambda name=service: self.compose("logs", name).replace(
                 f"{name} | ", "").split(), words)
 
+    def test_networks_separate_files_and_profiles(self):
+        def reaches(service, other):
+            script = f"wget -qO- {self.pod(other)['status']['podIP']}"
+            with self.host.entered():
+                return subprocess.run(
+                    ["kubectl", "--kubeconfig", self.cluster.directory / "kubeconfig", "exec", "-n",
+                     self.project, self.pod(service)["metadata"]["name"], "--", "sh", "-c",
+                     f"timeout 2 {script}"], env={"HOME": str(self.cluster.directory),
+                                                  "PATH": os.environ["PATH"]},
+                    capture_output=True, check=False).stdout == b"up\n"
+
+        def policies():
+            listed = self.cluster.call(
+                "GET", f"/apis/networking.k8s.io/v1/namespaces/{self.project}/networkpolicies")
+            return {each["metadata"]["name"]: each["spec"] for each in listed["items"]}
+
+        main = f"""
+services:
+  db: {{{SERVER}, ports: ['8099:81']}}
+  debug: {{{SERVER}, profiles: [debug], networks: [side]}}
+networks: {{side: }}"""
+        tools = f"""
+services:
+  lint: {{{SERVER}, networks: [tools]}}
+  peer: {{{SERVER}, networks: [tools, default]}}
+networks: {{tools: }}"""
+        self.compose("up", "-d", text=main)
+        self.assertEqual(policies(), {})
+        first = self.pod("db")["metadata"]["uid"]
+        self.compose("up", "-d", text=tools)
+        self.assertEqual(self.pod("db")["metadata"]["uid"], first)
+        eventually(lambda: reaches("peer", "db") and reaches("db", "peer") and
+                   reaches("peer", "lint"))
+        self.assertFalse(reaches("lint", "db"))
+        self.assertFalse(reaches("db", "lint"))
+        added = policies()["db"]
+        self.compose("up", "-d", text=main)
+        self.assertEqual(policies()["db"], added)
+
+        self.compose("down", text=tools)
+        self.compose("--profile", "debug", "up", "-d", text=main)
+        second = self.pod("db")["metadata"]["uid"]
+        self.compose("up", "-d")
+        self.assertEqual(list(policies()), ["db", "debug"])
+        self.assertEqual(self.pod("db")["metadata"]["uid"], second)
+        self.compose("--profile", "debug", "down")
+        self.assertEqual(policies(), {})
+
+    def test_options_of_a_tmpfs(self):
+        script = ("for d in /a /b /c; do stat -c %a:%u:%g $$d; cp /bin/busybox $$d; "
+                  "$$d/busybox echo ran 2> /dev/null || echo denied; done; "
+                  "grep -c \" /[abc] .*nosuid,nodev\" /proc/mounts")
+        self.assertEqual(
+            self.output(script, "tmpfs: ['/a:noexec,nosuid,mode=750,uid=7,gid=8', /b, '/c:exec']")
+            .split(), ["750:7:8", "denied", "1777:0:0", "denied", "1777:0:0", "ran", "3"])
+
+    def test_a_failed_dependency_may_be_optional(self):
+        self.compose("up", "-d", text=f"""
+services:
+  job: {{{JOB}, command: [sh, -c, 'exit 1']}}
+  app: {{{SERVER}, depends_on: {{job: {{condition: service_completed_successfully,
+                                      required: false}}}}}}""")
+        self.assertTrue(self.pod("app"))
+
     def test_named_users(self):
         script = "echo $$(id -u) $$(id -G) $$HOME"
         self.assertEqual(self.output(script, "user: app"), "1000 1001 /seed")

@@ -21,6 +21,15 @@ services: {{lint: {{{SLEEPER}, volumes: [cache:/c, both:/b], configs: [rules]}}}
 volumes: {{cache: , both: , orders: }}
 configs: {{rules: {{content: x}}}}
 """,
+    "one.yaml": f"""
+services: {{my_db: {{{SLEEPER}, volumes: [db_data:/d], secrets: [a, b, c, d], configs: [e, f, g]}}}}
+volumes: {{db_data: }}
+secrets: {{a: &text {{content: x}}, b: *text, c: *text, d: *text}}
+configs: {{e: *text, f: *text, g: *text}}
+""",
+    "volume.yaml": f"services: {{other: {{{SLEEPER}, volumes: [db-data:/d]}}}}\n"
+                   "volumes: {db-data: }",
+    "service.yaml": f"services: {{my-db: {{{SLEEPER}}}}}",
     "name.yaml": f"services: {{other: {{{SLEEPER}, container_name: store}}}}",
     "key.yaml": f"services: {{other: {{{SLEEPER}, secrets: [key]}}}}\n"
                 "secrets: {key: {content: two}}",
@@ -42,10 +51,46 @@ class SharedProject(unittest.TestCase):
         self.assertFalse([each for each in listed if "deletionTimestamp" in each["metadata"]])
         return " ".join(each["metadata"]["name"] for each in listed)
 
-    def test_commands_leave_other_files_alone(self):
+    def setUp(self):
         self.cluster = Cluster(hosts.Namespace(), self.addCleanup)
         for name, text in FILES.items():
             (self.cluster.directory / name).write_text(text)
+
+    def test_similar_names_and_other_users(self):
+        self.compose("-f", "one.yaml", "up", "-d")
+        # An earlier version did not record the volume's name.
+        self.cluster.call("PATCH", "/api/v1/namespaces/shop/persistentvolumeclaims/db-data",
+                          {"metadata": {"annotations": {"skiff.dev/compose-name": None}}})
+        self.compose("-f", "one.yaml", "up", "-d")
+        self.assertIn("needs the name my-db, which service my_db has",
+                      self.compose("-f", "service.yaml", "up", "-d", code=1))
+        self.compose("-f", "service.yaml", "down")
+        self.assertEqual(self.names("deployments"), "my-db")
+
+        pod = image.pod("user", "true", nodeSelector={"no": "node"}, volumes=[
+            {"name": "all", "projected": {"sources": [{"secret": {"name": "a"}},
+                                                      {"configMap": {"name": "e"}}]}}])
+        pod["spec"]["containers"][0]["env"] = [
+            {"name": "B", "valueFrom": {"secretKeyRef": {"name": "b", "key": "content"}}}]
+        self.cluster.call("POST", "/api/v1/namespaces/shop/pods", pod)
+        later = image.pod("later", "true")["spec"]
+        later["containers"][0]["envFrom"] = [{"secretRef": {"name": "c"}},
+                                             {"configMapRef": {"name": "f"}}]
+        self.cluster.call("POST", "/apis/batch/v1/namespaces/shop/cronjobs", {
+            "metadata": {"name": "later"},
+            "spec": {"schedule": "@yearly", "suspend": True,
+                     "jobTemplate": {"spec": {"template": {"spec": later}}}}})
+        self.compose("-f", "one.yaml", "down")
+        self.assertEqual((self.names("secrets"), self.names("configmaps")), ("a b c", "e f"))
+
+        self.assertIn("which holds the volume shop_db_data",
+                      self.compose("-f", "volume.yaml", "up", "-d", code=1))
+        self.assertIn("claim db-data is kept", self.compose("-f", "volume.yaml", "down", "-v"))
+        self.assertEqual(self.names("persistentvolumeclaims"), "db-data")
+        self.compose("-f", "one.yaml", "down", "-v")
+        self.assertEqual(self.names("persistentvolumeclaims"), "")
+
+    def test_commands_leave_other_files_alone(self):
         self.compose("--profile", "debug", "up", "-d")
         self.assertIn("service db is in the project", self.compose("-f", "tools.yaml", "up", "-d"))
         self.assertIn("needs the name store, which service db has",

@@ -17,6 +17,7 @@
 #include "cli/compose/deployed_project.h"
 #include "cli/compose/image_build.h"
 #include "cli/compose/removal.h"
+#include "cli/compose/separation.h"
 
 namespace skiff::cli::compose {
 namespace {
@@ -26,10 +27,8 @@ using api::JsonValue;
 constexpr char kTemplateAnnotation[] = "skiff.dev/compose-template";
 constexpr absl::Duration kLogInterval = absl::Milliseconds(300);
 
-absl::StatusOr<Conversion> ConvertAndWarn(const Common& common, const Project& project,
-                                          bool portable) {
-  SKIFF_ASSIGN_OR_RETURN(Conversion out,
-                         ConvertProject(project, {NamespaceOf(common, project), portable}));
+absl::StatusOr<Conversion> ConvertAndWarn(const Project& project, const ConvertOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(Conversion out, ConvertProject(project, options));
   for (const std::string& warning : out.warnings) std::cerr << "Warning: " << warning << "\n";
   return out;
 }
@@ -154,8 +153,12 @@ absl::Status StartServices(DeployedProject* deployed, const Conversion& wanted,
   }
   for (const Service& service : wanted.services) {
     for (const Dependency& dependency : service.dependencies) {
-      SKIFF_RETURN_IF_ERROR(Annotate(await(dependency.service, dependency.condition),
-                                     absl::StrCat("cannot start ", service.name)));
+      const absl::Status met = await(dependency.service, dependency.condition);
+      if (!dependency.required && (absl::IsAborted(met) || absl::IsDeadlineExceeded(met))) {
+        std::cerr << "Warning: " << service.name << " starts although " << met.message() << "\n";
+        continue;
+      }
+      SKIFF_RETURN_IF_ERROR(Annotate(met, absl::StrCat("cannot start ", service.name)));
     }
     SKIFF_RETURN_IF_ERROR(ApplyWorkload(deployed, service, timeout));
   }
@@ -178,7 +181,7 @@ absl::StatusOr<Removal> RemovalFor(DeployedProject* deployed, const Project& pro
     }
     orphans = Orphans::kRemove;
   }
-  return Removal(deployed, std::move(membership), orphans, timeout);
+  return Removal::Open(deployed, std::move(membership), orphans, timeout);
 }
 
 absl::Status CheckIsolation(DeployedProject* deployed, const Conversion& wanted) {
@@ -255,14 +258,16 @@ absl::Status Up(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const absl::Duration timeout,
                          ParseDurationFlag("--timeout", options.timeout));
   SKIFF_ASSIGN_OR_RETURN(const Project project, LoadProject(options.project));
-  SKIFF_ASSIGN_OR_RETURN(Conversion wanted, ConvertAndWarn(common, project, /*portable=*/false));
   SKIFF_ASSIGN_OR_RETURN(DeployedProject deployed, DeployedProject::Open(common, project));
-  SKIFF_RETURN_IF_ERROR(deployed.List("Pod").status());  // Before a build, which takes long.
   SKIFF_ASSIGN_OR_RETURN(Removal removal, RemovalFor(&deployed, project, options));
+  const ConvertOptions target{.name_space = deployed.name_space(),
+                              .deployed_networks = NetworksOfWorkloads(removal.staying())};
+  SKIFF_ASSIGN_OR_RETURN(Conversion wanted, ConvertAndWarn(project, target));
   SKIFF_RETURN_IF_ERROR(CheckIsolation(&deployed, wanted));
   SKIFF_RETURN_IF_ERROR(PrepareWorkloads(options, &wanted));
   SKIFF_RETURN_IF_ERROR(deployed.CreateNamespace());
   SKIFF_RETURN_IF_ERROR(removal.MakeRoomFor(wanted));
+  SKIFF_RETURN_IF_ERROR(SeparateStayingServices(removal.staying(), wanted, &deployed));
   SKIFF_RETURN_IF_ERROR(StartServices(&deployed, wanted, timeout));
   std::cout << "ready in namespace " << deployed.name_space() << std::endl;
   return options.detach ? absl::OkStatus() : Attach(&deployed, wanted, &removal);
@@ -325,8 +330,9 @@ absl::Status Logs(const Common& common, const Options& options) {
 
 absl::Status PrintManifests(const Common& common, const Options& options) {
   SKIFF_ASSIGN_OR_RETURN(const Project project, LoadProject(options.project));
-  SKIFF_ASSIGN_OR_RETURN(const Conversion conversion,
-                         ConvertAndWarn(common, project, /*portable=*/true));
+  SKIFF_ASSIGN_OR_RETURN(
+      const Conversion conversion,
+      ConvertAndWarn(project, {NamespaceOf(common, project), /*portable=*/true}));
   std::vector<JsonValue> objects = conversion.shared_objects;
   for (const Service& service : conversion.services) {
     objects.insert(objects.end(), service.objects.begin(), service.objects.end());

@@ -16,7 +16,6 @@ namespace skiff::cli::compose {
 namespace {
 
 constexpr int kDefaultHealthSeconds = 30;
-constexpr char kPidsLimitKey[] = "skiff.dev/pids-limit";
 constexpr int kDefaultStopSeconds = 10;
 
 // The kubelet expands $(NAME) and $$ in commands and variables.
@@ -33,16 +32,22 @@ void ConvertCommand(const Field& service, corev1::Container* container) {
   for (const std::string& word : service["entrypoint"].Words())
     container->add_command(Literal(word));
   for (const std::string& word : service["command"].Words()) container->add_args(Literal(word));
-  // An empty entrypoint replaces the image's.
-  if (service["entrypoint"] && container->command().empty()) {
-    container->mutable_command()->Swap(container->mutable_args());
+  // An empty entrypoint, which may be written [""], replaces the image's.
+  if (container->command_size() == 1 && container->command(0).empty()) container->clear_command();
+  if (!service["entrypoint"] || !container->command().empty()) return;
+  if (container->args().empty()) {
+    service["entrypoint"].Note("without a `command`, the image's ENTRYPOINT still runs");
   }
+  container->mutable_command()->Swap(container->mutable_args());
 }
 
 void ConvertEnvironment(const Field& service, Context* context, corev1::Container* container) {
   const std::vector<Field> entries = service["environment"].Entries();
   Variables own;
   for (const Field& entry : entries) {
+    if (entry.key().empty() || absl::ascii_isspace(entry.key().back())) {
+      entry.Fail("the variable's name is empty, or ends with a space");
+    }
     if (entry) own[entry.key()] = entry.Text();
   }
   const Scope scope = {&context->project.variables, &own};
@@ -77,9 +82,11 @@ void ConvertHealthCheck(const Field& check, corev1::PodTemplateSpec* pod) {
   if (check["disable"].Bool() || (!words.empty() && words[0] == "NONE")) return check.Skip();
   // A pod is not ready until its first success anyway, so early failures do not count.
   static_cast<void>(check["start_period"].Seconds());
-  const std::optional<int32_t> period = check["interval"].Seconds();
-  const std::optional<int32_t> timeout = check["timeout"].Seconds();
-  const std::optional<int32_t> retries = check["retries"].Count();
+  // To Docker, 0 means the default.
+  const auto given = [](std::optional<int32_t> value) { return value == 0 ? std::nullopt : value; };
+  const std::optional<int32_t> period = given(check["interval"].Seconds());
+  const std::optional<int32_t> timeout = given(check["timeout"].Seconds());
+  const std::optional<int32_t> retries = given(check["retries"].Count());
   if (words.empty()) {
     api::JsonValue settings = api::JsonValue::Object();
     if (period) settings.Member("periodSeconds") = api::JsonValue::Number(*period);
@@ -132,7 +139,7 @@ void ConvertStopping(const Field& service, corev1::PodTemplateSpec* pod) {
   pod->mutable_spec()->set_termination_grace_period_seconds(
       service["stop_grace_period"].Seconds().value_or(kDefaultStopSeconds));
   const Field signal = service["stop_signal"];
-  if (!signal) return;
+  if (signal.Text().empty()) return;
   if (!IsSignal(signal.Text())) signal.Fail("expected a signal such as SIGINT");
   SetAnnotation(api::kStopSignalAnnotation, signal.Text(), pod);
 }
@@ -152,15 +159,13 @@ void ConvertPidsLimit(const Field& service, corev1::PodTemplateSpec* pod) {
   const Field own = service["pids_limit"];
   const Field& limit = deployed ? deployed : own;
   if (limit.Text() == "-1" || limit.Text() == "0") return limit.Warn("the node's limit applies");
-  if (const auto count = limit.Count()) SetAnnotation(kPidsLimitKey, absl::StrCat(*count), pod);
+  if (const auto count = Agreed(deployed, own, &Field::Count))
+    SetAnnotation(api::kPidsLimitAnnotation, absl::StrCat(*count), pod);
 }
 
 void ConvertResources(const Field& service, corev1::Container* container) {
   const Field limits = service["deploy"]["resources"]["limits"];
   const Field reserved = service["deploy"]["resources"]["reservations"];
-  const auto either = [](const Field& first, const Field& second) {
-    return first ? first : second;
-  };
   const auto set = [container](const char* name, const api::Quantity& limit,
                                const api::Quantity& request) {
     if (limit.IsZero() && request.IsZero()) return;
@@ -168,17 +173,20 @@ void ConvertResources(const Field& service, corev1::Container* container) {
     if (!limit.IsZero()) (*resources->mutable_limits())[name] = limit.ToProto();
     (*resources->mutable_requests())[name] = request.ToProto();  // It would default to the limit.
   };
-  const auto cores = [](const Field& field) {
-    return api::Quantity::FromMilli(field.Millis().value_or(0));
+  const auto cores = [](std::optional<int64_t> millis) {
+    return api::Quantity::FromMilli(millis.value_or(0));
   };
-  const auto bytes = [](const Field& field) {
-    return api::Quantity::FromInt(field.Bytes().value_or(0), api::Quantity::Format::kBinarySi);
+  const auto bytes = [](std::optional<int64_t> count) {
+    return api::Quantity::FromInt(count.value_or(0), api::Quantity::Format::kBinarySi);
   };
-  const Field cpus = either(limits["cpus"], service["cpus"]);
-  set("cpu", cpus ? cores(cpus) : api::Quantity::FromMilli(QuotaMillis(service)),
-      cores(reserved["cpus"]));
-  set("memory", bytes(either(limits["memory"], service["mem_limit"])),
-      bytes(either(reserved["memory"], service["mem_reservation"])));
+  const std::optional<int64_t> cpus = Agreed(limits["cpus"], service["cpus"], &Field::Millis);
+  // Both limits hold, and 0 is none.
+  const int64_t quota = QuotaMillis(service);
+  const int64_t millis = cpus > 0 && (quota == 0 || cpus < quota) ? *cpus : quota;
+  set("cpu", cores(millis), cores(reserved["cpus"].Millis()));
+  set("memory", bytes(Agreed(limits["memory"], service["mem_limit"], &Field::Bytes)),
+      bytes(Agreed(reserved["memory"], service["mem_reservation"], &Field::Bytes)));
+  set("ephemeral-storage", bytes(service["storage_opt"]["size"].Bytes()), bytes(0));
 }
 
 void ConvertLabels(const Field& service, Context* context, corev1::PodTemplateSpec* pod) {

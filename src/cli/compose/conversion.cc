@@ -26,12 +26,13 @@ constexpr int32_t kEndlessRetries = 1'000'000;
 constexpr size_t kMaxServices = 10'000;
 // An object counts as this many values, which limits a project to 50,000 objects.
 constexpr size_t kObjectCost = 10;
+constexpr size_t kMaxObjectBytes = size_t{3} << 20;  // The API server takes no larger request.
 
 std::optional<Build> BuildOf(const Field& service, const Context& context) {
   const Field build = service["build"];
   if (!build) return std::nullopt;
   Build out;
-  out.may_pull = static_cast<bool>(service["image"]);
+  out.may_pull = !service["image"].Text().empty();
   const absl::StatusOr<std::string> image = NormalizeReference(service["image"].Text(absl::StrCat(
       "localhost/", DnsLabelOf(context.project.name), "-", DnsLabelOf(service.key()))));
   if (!image.ok()) service["image"].Fail(image.status().message());
@@ -42,6 +43,7 @@ std::optional<Build> BuildOf(const Field& service, const Context& context) {
     out.dockerfile = std::filesystem::path(out.context) / build["dockerfile"].Text();
   }
   out.target = build["target"].Text();
+  out.network = build["network"].Text();
   for (const Field& argument : build["args"].Entries()) {
     if (argument) out.arguments.push_back(argument.key() + "=" + argument.Text());
   }
@@ -60,7 +62,7 @@ std::vector<Dependency> DependenciesOf(const Field& service, const Context& cont
     const bool required = entry["required"].Bool(true);
     const bool restart = entry["restart"].Bool();
     if (context.services.contains(entry.key())) {
-      out.push_back({DnsLabelOf(entry.key()), condition, restart});
+      out.push_back({DnsLabelOf(entry.key()), condition, restart, required});
     } else if (required) {
       entry.Fail(kNoSuchService);
     }
@@ -102,8 +104,7 @@ Scale ScaleOf(const Field& service, const Context& context) {
   const Field mode = service["deploy"]["mode"];
   Scale out;
   out.global = mode.Text() == "global";
-  out.replicas =
-      service["deploy"]["replicas"].Count().value_or(service["scale"].Count().value_or(1));
+  out.replicas = Agreed(service["deploy"]["replicas"], service["scale"], &Field::Count).value_or(1);
   out.retries = RetriesOf(service, context);
   if (!out.global && mode.Text("replicated") != "replicated")
     mode.Fail("expected replicated or global");
@@ -111,8 +112,13 @@ Scale ScaleOf(const Field& service, const Context& context) {
   return out;
 }
 
-api::JsonValue WorkloadOf(const std::string& name, const Scale& scale, corev1::PodTemplateSpec pod,
-                          const Context& context) {
+api::JsonValue WorkloadOf(const std::string& own_name, const Scale& scale,
+                          corev1::PodTemplateSpec pod, const Context& context) {
+  const std::string name = DnsLabelOf(own_name);
+  const auto manifest = [&](auto* workload) {
+    (*workload->mutable_metadata()->mutable_annotations())[kNameAnnotation] = own_name;
+    return context.Manifest(name, name, workload);
+  };
   metav1::LabelSelector selector;
   for (const auto& [key, value] : context.Labels(name)) {
     (*selector.mutable_match_labels())[key] = value;
@@ -122,7 +128,7 @@ api::JsonValue WorkloadOf(const std::string& name, const Scale& scale, corev1::P
     appsv1::DaemonSet set;
     *set.mutable_spec()->mutable_selector() = selector;
     *set.mutable_spec()->mutable_template_() = pod;
-    return context.Manifest(name, name, &set);
+    return manifest(&set);
   }
   if (scale.retries) {
     batchv1::Job job;
@@ -131,7 +137,7 @@ api::JsonValue WorkloadOf(const std::string& name, const Scale& scale, corev1::P
     job.mutable_spec()->set_parallelism(scale.replicas);
     job.mutable_spec()->set_completions(scale.replicas);
     *job.mutable_spec()->mutable_template_() = pod;
-    return context.Manifest(name, name, &job);
+    return manifest(&job);
   }
   appsv1::Deployment deployment;
   deployment.mutable_spec()->set_replicas(scale.replicas);
@@ -139,7 +145,7 @@ api::JsonValue WorkloadOf(const std::string& name, const Scale& scale, corev1::P
   deployment.mutable_spec()->mutable_strategy()->set_type("Recreate");
   *deployment.mutable_spec()->mutable_selector() = selector;
   *deployment.mutable_spec()->mutable_template_() = pod;
-  return context.Manifest(name, name, &deployment);
+  return manifest(&deployment);
 }
 
 Service ConvertService(const Field& field, Context* context, Networks* networks) {
@@ -152,10 +158,11 @@ Service ConvertService(const Field& field, Context* context, Networks* networks)
   const Scale scale = ScaleOf(field, *context);
   ConvertContainer(field, context, &pod);
   ConvertPrivileges(field, &pod);
+  RejectUnenforcedLimits(field);
   ConvertMounts(field, context, &pod);
   out.objects =
       ConvertNetworking(field, !scale.global && scale.replicas > 1, *context, networks, &pod);
-  out.objects.push_back(WorkloadOf(out.name, scale, std::move(pod), *context));
+  out.objects.push_back(WorkloadOf(field.key(), scale, std::move(pod), *context));
   return out;
 }
 
@@ -261,16 +268,26 @@ std::map<std::string, std::string> Context::Labels(const std::string& service) c
 
 api::JsonValue Context::Manifest(const std::string& name, const std::string& service,
                                  google::protobuf::Message* object) const {
-  if (!root.Spend(kObjectCost, object->ByteSizeLong())) return {};
+  const size_t size = object->ByteSizeLong();
+  if (size > kMaxObjectBytes) {
+    root.Fail(absl::StrCat("with its variables and files expanded, ",
+                           object->GetDescriptor()->name(), " ", name, " exceeds the limit of ",
+                           kMaxObjectBytes >> 20, " MiB"));
+  }
+  if (!root.Spend(kObjectCost, size)) return {};
   metav1::ObjectMeta* meta = api::MutableMetaOf(object);
   meta->set_name(name);
   meta->set_namespace_(options.name_space);
   for (const auto& [key, value] : Labels(service)) (*meta->mutable_labels())[key] = value;
-  const api::ResourceInfo& resource = api::ResourceOfDescriptor(object->GetDescriptor());
+  return ManifestOf(*object);
+}
+
+api::JsonValue ManifestOf(const google::protobuf::Message& object) {
+  const api::ResourceInfo& resource = api::ResourceOfDescriptor(object.GetDescriptor());
   const std::string version =
       absl::StrCat(resource.group, resource.group.empty() ? "" : "/", resource.version);
   std::string json;
-  api::EncodeJson(*object, {resource.kind, version}, &json);
+  api::EncodeJson(object, {resource.kind, version}, &json);
   api::JsonValue out = api::JsonValue::Parse(json).value();
   out.Erase("status");
   return out;
@@ -296,6 +313,7 @@ absl::StatusOr<Conversion> ConvertProject(const Project& project, const ConvertO
   SKIFF_RETURN_IF_ERROR(findings.error);
   SKIFF_RETURN_IF_ERROR(CheckUniqueNames(services));
   context.root.WarnOfUnread();
+  SKIFF_RETURN_IF_ERROR(findings.error);
   SKIFF_RETURN_IF_ERROR(findings.inputs.Count(0, 0));
 
   Conversion out;

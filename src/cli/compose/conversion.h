@@ -5,6 +5,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,12 +13,21 @@
 #include "api/json_value.h"
 #include "cli/compose/project.h"
 
+namespace google::protobuf {
+class Message;
+}  // namespace google::protobuf
+
 namespace skiff::cli::compose {
 
 inline constexpr char kProjectLabel[] = "com.docker.compose.project";
 inline constexpr char kServiceLabel[] = "com.docker.compose.service";
 // On a Secret or ConfigMap: where its content comes from.
 inline constexpr char kSourceAnnotation[] = "skiff.dev/compose-source";
+// On a claim or a workload: the volume's or service's own name. Several give the same DNS label.
+inline constexpr char kNameAnnotation[] = "skiff.dev/compose-name";
+
+// The pod labels that stand for the networks of one service.
+using NetworkLabels = std::set<std::string>;
 
 struct Build {
   std::string image;      // The name to give it, in its long form.
@@ -26,6 +36,7 @@ struct Build {
   std::string dockerfile;
   std::string dockerfile_text;  // Of `dockerfile_inline`.
   std::string target;
+  std::string network;                 // Of the RUN steps; empty for the default.
   std::vector<std::string> arguments;  // "NAME=VALUE"
 };
 
@@ -33,6 +44,7 @@ struct Dependency {
   std::string service;
   std::string condition;  // service_started, service_healthy or service_completed_successfully.
   bool restart = false;   // Replacing that service replaces this one.
+  bool required = true;   // Otherwise this one starts even if the condition is not met.
 };
 
 struct Service {
@@ -52,10 +64,15 @@ struct ConvertOptions {
   std::string name_space;
   // The objects may go to a cluster that is not Skiff, and that does not seed volumes.
   bool portable = false;
+  // Of the project's services that stay in the cluster beside the loaded ones.
+  std::set<NetworkLabels> deployed_networks = {};
 };
 
 // kInvalidArgument names the key that is wrong.
 absl::StatusOr<Conversion> ConvertProject(const Project& project, const ConvertOptions& options);
+
+// The manifest of an object, without a status.
+api::JsonValue ManifestOf(const google::protobuf::Message& object);
 
 // The first `bytes` of the text's SHA-256, in hexadecimal.
 std::string ShortDigest(absl::string_view text, size_t bytes);

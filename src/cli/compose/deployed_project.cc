@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <csignal>
 #include <iostream>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -22,6 +23,11 @@ constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
 
 const std::string& LabelOf(const JsonValue& object, absl::string_view key) {
   return MemberOf(MemberOf(object, "metadata"), "labels").TextOf(key);
+}
+
+std::string RestartsOf(const JsonValue& pod) {
+  const auto& containers = MemberOf(MemberOf(pod, "status"), "containerStatuses").items();
+  return containers.empty() ? "" : containers[0].TextOf("restartCount");
 }
 
 ContainerState Waiting(const JsonValue& cause) {
@@ -121,8 +127,12 @@ absl::StatusOr<std::vector<JsonValue>> DeployedProject::List(const std::string& 
   return Select(kind, selector);
 }
 
-absl::StatusOr<std::vector<JsonValue>> DeployedProject::ListForeignPods() {
-  return Select("Pod", absl::StrCat(kProjectLabel, "!=", name_));
+absl::StatusOr<std::vector<JsonValue>> DeployedProject::ListAll(const std::string& kind) {
+  return Select(kind, "");
+}
+
+bool DeployedProject::Owns(const JsonValue& object) const {
+  return LabelOf(object, kProjectLabel) == name_;
 }
 
 absl::StatusOr<std::vector<JsonValue>> DeployedProject::Select(const std::string& kind,
@@ -167,13 +177,20 @@ absl::Status DeployedProject::Apply(const JsonValue& object) {
   const std::string label = absl::StrCat(object.TextOf("kind"), " ", NameOf(object));
   SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf(object.TextOf("kind"), NameOf(object)));
   const absl::StatusOr<JsonValue> live = session_.client().GetJson(path);
-  if (live.ok() && LabelOf(*live, kProjectLabel) != name_) {
+  if (live.ok() && !Owns(*live)) {
     return absl::AlreadyExistsError(absl::StrCat(
         label, " in namespace ", name_space_,
         " does not belong to this project: choose another namespace with -n, or mark it external"));
   }
-  // A claim may have been enlarged, and cannot shrink.
-  if (live.ok() && object.TextOf("kind") == "PersistentVolumeClaim") return absl::OkStatus();
+  // A claim may have been enlarged, and cannot shrink. One from an earlier version lacks its name.
+  if (live.ok() && object.TextOf("kind") == "PersistentVolumeClaim") {
+    if (!AnnotationsOf(*live).TextOf(kNameAnnotation).empty()) return absl::OkStatus();
+    const std::string patch =
+        absl::StrCat(R"({"metadata":{"annotations":)", AnnotationsOf(object).ToString(), "}}");
+    return Annotate(
+        session_.client().Call("PATCH", path, patch, "application/merge-patch+json").status(),
+        label);
+  }
   const auto reply =
       session_.client().Call("PATCH", path + "?fieldManager=skiff-compose&force=true",
                              object.ToString(), "application/apply-patch+yaml");
@@ -217,13 +234,20 @@ absl::Status DeployedProject::PrintNewLogs(const std::set<std::string>& services
     if (absl::IsInvalidArgument(reply.status()) || absl::IsNotFound(reply.status())) continue;
     SKIFF_RETURN_IF_ERROR(reply.status());
     int repeated = position.lines;
+    const std::string restarts = RestartsOf(pod);
+    // The reply begins with lines that were printed, unless they are no longer in the log.
+    bool expects_known_line = position.lines > 0 && position.restarts == restarts;
     for (const absl::string_view line : absl::StrSplit(reply->body, '\n', absl::SkipEmpty())) {
       const std::pair<std::string, std::string> parts =
           absl::StrSplit(line, absl::MaxSplits(' ', 1));
       absl::Time time;
       if (!absl::ParseTime(absl::RFC3339_full, parts.first, &time, nullptr)) continue;
+      if (std::exchange(expects_known_line, false) && time > position.time) {
+        std::cerr << "Warning: the log of service " << ServiceOf(pod)
+                  << " was rotated or replaced before it was read; lines may be missing\n";
+      }
       if (time < position.time || (time == position.time && repeated-- > 0)) continue;
-      position = {time, time == position.time ? position.lines + 1 : 1};
+      position = {time, time == position.time ? position.lines + 1 : 1, restarts};
       if (position.lines == 1) repeated = 0;
       // With a tail of 0, the last line is read only for its position.
       if (tail != 0) std::cout << ServiceOf(pod) << " | " << parts.second << "\n";

@@ -26,13 +26,15 @@ class DeployedProject {
  public:
   static absl::StatusOr<DeployedProject> Open(const Common& common, const Project& project);
 
+  const std::string& name() const { return name_; }
   const std::string& name_space() const { return name_space_; }
 
   // The project's objects of one kind, of one service unless that is empty. Each has its `kind`.
   absl::StatusOr<std::vector<api::JsonValue>> List(const std::string& kind,
                                                    const std::string& service = "");
-  // The pods of the namespace that are not the project's.
-  absl::StatusOr<std::vector<api::JsonValue>> ListForeignPods();
+  // The same for the whole namespace.
+  absl::StatusOr<std::vector<api::JsonValue>> ListAll(const std::string& kind);
+  bool Owns(const api::JsonValue& object) const;
   // Waits until the services that `matches` have no pods.
   absl::Status AwaitNoPods(absl::FunctionRef<bool(const std::string& service)> matches,
                            absl::Duration timeout);
@@ -52,7 +54,8 @@ class DeployedProject {
  private:
   struct LogPosition {
     absl::Time time = absl::InfinitePast();
-    int lines = 0;  // How many lines with this time were printed.
+    int lines = 0;         // How many lines with this time were printed.
+    std::string restarts;  // The container's count when they were.
   };
   DeployedProject(Session session, std::string name, std::string name_space)
       : session_(std::move(session)), name_(std::move(name)), name_space_(std::move(name_space)) {}
@@ -65,6 +68,8 @@ class DeployedProject {
   std::string name_space_;
   std::map<std::string, LogPosition> logs_;  // By pod.
 };
+
+inline constexpr const char* kWorkloadKinds[] = {"Deployment", "DaemonSet", "Job"};
 
 const std::string& NameOf(const api::JsonValue& object);
 const std::string& ServiceOf(const api::JsonValue& object);

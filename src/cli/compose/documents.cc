@@ -70,8 +70,14 @@ class DocumentExpander {
       return JsonValue::String(node.scalar.text);
     }
     // A file mode is octal if it is a string, and otherwise a number in any base.
-    if (uint32_t mode = 0; type == Type::kInteger && key == "mode" && parent.empty() &&
+    if (uint32_t mode = 0; type == Type::kInteger && key == "mode" &&
+                           (parent.empty() || parent == "tmpfs") &&
                            absl::SimpleAtoi(node.scalar.text, &mode)) {
+      // 1777 is a frequent mistake for 01777.
+      if (text == node.scalar.text && mode > 01777) {
+        inputs_->Warn(absl::StrFormat("mode: %s is decimal and means 0%o; octal needs a leading 0",
+                                      text, mode));
+      }
       return JsonValue::String(absl::StrFormat("%o", mode));
     }
     if ((type == Type::kInteger || type == Type::kFloat) && text != node.scalar.text &&

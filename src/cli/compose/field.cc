@@ -1,8 +1,10 @@
 #include "cli/compose/field.h"
 
+#include <algorithm>
 #include <cmath>
 #include <limits>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -11,6 +13,43 @@
 #include "cli/compose/variables.h"
 
 namespace skiff::cli::compose {
+namespace {
+
+// Returns the isolating key that `key` is, apart from case, separators and a final "s"; or null.
+const char* IsolatingKeyLike(const std::string& key) {
+  constexpr const char* kKeys[] = {"cap_drop",  "cpus",     "host_ip",      "internal",
+                                   "mem_limit", "networks", "network_mode", "pids_limit",
+                                   "read_only", "user",     "security_opt", "userns_mode"};
+  const auto plain = [](absl::string_view text) {
+    std::string out = absl::AsciiStrToLower(text);
+    std::erase_if(out, [](char c) { return !absl::ascii_isalnum(c); });
+    return std::string(absl::StripSuffix(out, "s"));
+  };
+  const std::string wanted = plain(key);
+  const auto* found = absl::c_find_if(kKeys, [&](const char* one) { return plain(one) == wanted; });
+  return found == std::end(kKeys) ? nullptr : *found;
+}
+
+// Also takes leading weeks and days, as in 1w2d3h.
+bool ParseComposeDuration(absl::string_view text, absl::Duration* out) {
+  constexpr int kHoursOfDay = 24;
+  *out = absl::ZeroDuration();
+  for (const auto& [unit, days] : {std::pair{'w', 7}, {'d', 1}}) {
+    const size_t end = text.find(unit);
+    if (end == absl::string_view::npos) continue;
+    uint32_t count = 0;
+    if (!absl::SimpleAtoi(text.substr(0, end), &count)) return false;
+    *out += absl::Hours(kHoursOfDay * days) * count;
+    text.remove_prefix(end + 1);
+    if (text.empty()) return true;
+  }
+  absl::Duration rest;
+  if (!absl::ParseDuration(text, &rest)) return false;
+  *out += rest;
+  return true;
+}
+
+}  // namespace
 
 Field Field::Child(const api::JsonValue* value, const std::string& key) const {
   constexpr size_t kMaxShownKey = 100;
@@ -70,13 +109,13 @@ std::vector<Field> Field::Items() const {
 
 std::string Field::Text(const std::string& otherwise) const {
   if (*this && !is_text()) Fail("expected a single value");
-  return is_text() ? value_->text() : otherwise;
+  return is_text() && !value_->text().empty() ? value_->text() : otherwise;
 }
 
 bool Field::Bool(bool otherwise) const {
   const std::string text = absl::AsciiStrToLower(Text());
-  if (text == "true" || text == "yes" || text == "on") return true;
-  if (text == "false" || text == "no" || text == "off") return false;
+  if (text == "true" || text == "yes" || text == "on" || text == "y") return true;
+  if (text == "false" || text == "no" || text == "off" || text == "n") return false;
   if (*this) Fail("expected true or false");
   return otherwise;
 }
@@ -93,13 +132,15 @@ std::optional<int64_t> Field::Scaled(absl::string_view number, double factor,
   constexpr double kLargest = 1e18;
   double value = 0;
   if (absl::SimpleAtod(number, &value) && value >= 0 && value * factor < kLargest) {
-    return std::llround(value * factor);
+    // A tiny limit must not become 0, which is no limit.
+    return std::max<int64_t>(std::llround(value * factor), value > 0 ? 1 : 0);
   }
   if (*this) Fail(absl::StrCat("expected ", wanted));
   return std::nullopt;
 }
 
 std::optional<int64_t> Field::BytesOf(absl::string_view part) const {
+  if (part == "-1") return 0;  // Both mean no limit.
   const std::string text = absl::AsciiStrToLower(part);
   absl::string_view number = absl::StripSuffix(absl::StripSuffix(text, "b"), "i");
   const size_t unit = number.empty() ? 0 : absl::string_view("kmgt").find(number.back()) + 1;
@@ -113,7 +154,7 @@ std::optional<int64_t> Field::Millis() const {
 
 std::optional<int32_t> Field::Seconds() const {
   absl::Duration span;
-  if (absl::ParseDuration(Text(), &span) && span >= absl::ZeroDuration() &&
+  if (ParseComposeDuration(Text(), &span) && span >= absl::ZeroDuration() &&
       span < absl::Seconds(std::numeric_limits<int32_t>::max())) {
     return static_cast<int32_t>(absl::ToInt64Seconds(absl::Ceil(span, absl::Seconds(1))));
   }
@@ -169,9 +210,15 @@ void Field::WarnOfUnread() const {
     for (const Field& item : Items()) item.WarnOfUnread();
   }
   for (const auto& [key, value] : value_->entries()) {
+    if (!Spend(0, 0)) return;
     if (findings_->read.contains(&value)) {
       Child(&value, key).WarnOfUnread();
     } else if (!absl::StartsWith(key, "x-")) {
+      if (const char* meant = IsolatingKeyLike(key); meant != nullptr) {
+        Child(&value, key)
+            .Fail(meant == key ? "this key does not belong here"
+                               : absl::StrCat("there is no such key; did you mean ", meant, "?"));
+      }
       Child(&value, key).Warn("this key is not supported, and is ignored");
     }
   }

@@ -35,6 +35,7 @@ class Field {
   Field(const api::JsonValue& document, Findings* findings) : Field(&document, "", "", findings) {}
 
   const std::string& key() const { return key_; }
+  const std::string& path() const { return path_; }
   // Only for a key that is present.
   const api::JsonValue& value() const { return *value_; }
   explicit operator bool() const { return value_ != nullptr && !value_->is_null(); }
@@ -50,6 +51,7 @@ class Field {
   // A single text counts as a list of one.
   std::vector<Field> Items() const;
 
+  // An empty text, as an unset variable leaves it, counts as absent.
   std::string Text(const std::string& otherwise = "") const;
   bool Bool(bool otherwise = false) const;
   std::optional<int32_t> Count() const;
@@ -67,7 +69,8 @@ class Field {
   void Warn(absl::string_view problem) const;  // A warning that covers the keys below.
   // The keys below get no warning.
   void Skip() const { findings_->skipped.insert(value_); }
-  // Warns of each key at or below this field that has not been read.
+  // Warns of each key at or below this field that has not been read. Fails for one that looks
+  // like a key that isolates.
   void WarnOfUnread() const;
 
  private:

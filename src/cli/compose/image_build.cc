@@ -55,6 +55,9 @@ absl::Status BuildArchive(const std::string& builder, const Build& build,
     words.insert(words.end(), {"--file", build.dockerfile});
   }
   if (!build.target.empty()) words.insert(words.end(), {"--target", build.target});
+  if (!build.network.empty() && build.network != "default") {
+    words.insert(words.end(), {"--network", build.network});
+  }
   for (const std::string& pair : build.arguments) words.insert(words.end(), {"--build-arg", pair});
   words.push_back(build.context);
   SKIFF_RETURN_IF_ERROR(RunBuilder(words));

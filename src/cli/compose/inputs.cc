@@ -58,7 +58,9 @@ absl::StatusOr<api::JsonValue> Inputs::Copy(const api::JsonValue& value) {
 }
 
 void Inputs::Warn(const std::string& text) {
-  if (Count(0, text.size()).ok() && warned_.insert(text).second) warnings_.push_back(text);
+  constexpr size_t kWarningCost = 128;
+  if (!Count(0, kWarningCost + text.size()).ok()) return;
+  if (warned_.insert(text).second) warnings_.push_back(text);
 }
 
 }  // namespace skiff::cli::compose

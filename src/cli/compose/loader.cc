@@ -69,8 +69,6 @@ absl::Status ImportSection(const std::string& section, JsonValue imported, Input
     SKIFF_RETURN_IF_ERROR(ApplyResets(*resets, inputs, &imported));
   }
   if (own != nullptr) {
-    // Each entry of `include` moves these again.
-    SKIFF_RETURN_IF_ERROR(inputs->Count(0, sizeof(JsonValue) * own->entries().size()));
     SKIFF_RETURN_IF_ERROR(MergeOver(std::move(*own), {section}, inputs, &imported));
   }
   document->value.Member(section) = std::move(imported);
@@ -78,6 +76,42 @@ absl::Status ImportSection(const std::string& section, JsonValue imported, Input
 }
 
 }  // namespace
+
+// The definitions that the entries of one `include` have brought so far.
+class Loader::Imports {
+ public:
+  // An earlier definition is merged over a later one. A file that is included twice counts once.
+  absl::Status Add(const std::string& section, JsonValue definitions, Inputs* inputs) {
+    if (!definitions.is_object() && !definitions.is_null()) {
+      return absl::InvalidArgumentError(absl::StrCat(section, ": expected a mapping"));
+    }
+    JsonValue& all = sections_.try_emplace(section, JsonValue::Object()).first->second;
+    MemberIndex& index = indexes_.try_emplace(section, &all).first->second;
+    for (auto& [name, definition] : definitions.entries()) {
+      JsonValue& earlier = index[name];
+      if (!earlier.is_null()) {
+        const std::string text = earlier.ToString();
+        SKIFF_RETURN_IF_ERROR(inputs->Count(0, kComparedByteCost * text.size()));
+        if (text == definition.ToString()) continue;
+      }
+      SKIFF_RETURN_IF_ERROR(MergeOver(std::move(earlier), {section, name}, inputs, &definition));
+      earlier = std::move(definition);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status MoveInto(Document* document, Inputs* inputs) && {
+    for (auto& [section, definitions] : sections_) {
+      SKIFF_RETURN_IF_ERROR(ImportSection(section, std::move(definitions), inputs, document));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  static constexpr size_t kComparedByteCost = 4;
+  std::map<std::string, JsonValue> sections_;
+  std::map<std::string, MemberIndex> indexes_;
+};
 
 // The services of one document, among which `extends` looks for a base.
 class Loader::ServiceSet {
@@ -145,9 +179,11 @@ absl::Status Loader::AddDocument(const std::string& path, Document document, Jso
     if (!entries.is_array() && !entries.is_null()) {
       return absl::InvalidArgumentError("include: expected a list");
     }
+    Imports imports;
     for (const JsonValue& entry : entries.items()) {
-      SKIFF_RETURN_IF_ERROR(Annotate(Include(entry, &document), "include"));
+      SKIFF_RETURN_IF_ERROR(Annotate(Include(entry, &imports), "include"));
     }
+    SKIFF_RETURN_IF_ERROR(Annotate(std::move(imports).MoveInto(&document, inputs_), "include"));
   }
   ServiceSet own(path, std::move(document));
   if (const JsonValue* services = own.document.value.Find("services")) {
@@ -177,8 +213,7 @@ absl::StatusOr<Variables> Loader::IncludedVariables(const JsonValue& entry,
   return from_files;
 }
 
-absl::Status Loader::Include(const JsonValue& entry, Document* document) {
-  SKIFF_RETURN_IF_ERROR(inputs_->Count(0, sizeof(JsonValue) * document->value.entries().size()));
+absl::Status Loader::Include(const JsonValue& entry, Imports* imports) {
   SKIFF_RETURN_IF_ERROR(CheckKeys(entry, {"path", "project_directory", "env_file"}));
   std::vector<ComposeFile> files;
   for (const std::string& written : TextsOf(entry.is_object() ? entry.Find("path") : &entry)) {
@@ -211,7 +246,7 @@ absl::Status Loader::Include(const JsonValue& entry, Document* document) {
     }
     // Every level of a chain visits these again.
     SKIFF_ASSIGN_OR_RETURN(JsonValue counted, inputs_->Copy(definitions));
-    SKIFF_RETURN_IF_ERROR(ImportSection(section, std::move(counted), inputs_, document));
+    SKIFF_RETURN_IF_ERROR(imports->Add(section, std::move(counted), inputs_));
   }
   return absl::OkStatus();
 }

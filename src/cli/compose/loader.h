@@ -35,10 +35,11 @@ class Loader {
 
  private:
   class ServiceSet;
+  class Imports;
 
   absl::Status AddDocument(const std::string& path, Document document, api::JsonValue* model);
   absl::Status Prepare(const std::filesystem::path& directory, Document* document);
-  absl::Status Include(const api::JsonValue& entry, Document* document);
+  absl::Status Include(const api::JsonValue& entry, Imports* imports);
   absl::StatusOr<Variables> IncludedVariables(const api::JsonValue& entry,
                                               const std::filesystem::path& directory);
   absl::Status Extend(ServiceSet& services, const std::string& name, int depth);

@@ -96,7 +96,8 @@ absl::StatusOr<JsonValue> LongVolume(const std::string& text, Inputs* inputs) {
   out.Member("target") = JsonValue::String(parts[parts.size() > 1 ? 1 : 0]);
   if (bind) MappingAt(&out, "bind").Member("create_host_path") = yes;
   if (parts.size() < 3) return out;
-  for (const absl::string_view mode : absl::StrSplit(parts[2], ',')) {
+  for (const absl::string_view mode : absl::StrSplit(parts[2], ',', absl::SkipEmpty())) {
+    SKIFF_RETURN_IF_ERROR(inputs->Count(0, sizeof(JsonValue)));
     if (mode == "ro" || mode == "rw") {
       out.Member("read_only") = JsonValue::String(mode == "ro" ? "true" : "false");
     } else if (mode == "nocopy") {
@@ -106,7 +107,10 @@ absl::StatusOr<JsonValue> LongVolume(const std::string& text, Inputs* inputs) {
       MappingAt(&out, "bind").Member("propagation") = JsonValue::String(mode);
     } else if (mode != "z" && mode != "Z" && mode != "cached" && mode != "delegated" &&
                mode != "consistent") {  // Containers have no SELinux label, and the rest is macOS.
-      inputs->Warn(absl::StrCat("volumes: the mode ", mode, " is not known, and is ignored"));
+      SKIFF_RETURN_IF_ERROR(inputs->Count(1, 0));
+      JsonValue& unknown = out.Member(kUnknownModesKey);
+      if (unknown.is_null()) unknown = JsonValue::Array();
+      unknown.items().push_back(JsonValue::String(mode));
     }
   }
   return out;
@@ -240,6 +244,16 @@ absl::Status InheritValues(const Variables& variables, Inputs* inputs, JsonValue
 }
 
 }  // namespace
+
+std::string CleanTarget(absl::string_view path) {
+  if (!absl::StartsWith(path, "/") || path.size() > PATH_MAX) return std::string(path);
+  std::string out;
+  for (const absl::string_view part : absl::StrSplit(path, '/', absl::SkipEmpty())) {
+    if (part == ".." && !out.empty()) out.resize(out.rfind('/'));
+    if (part != "." && part != "..") absl::StrAppend(&out, "/", part);
+  }
+  return out.empty() ? "/" : out;
+}
 
 std::string HostPath(const std::filesystem::path& directory, const Variables& variables,
                      const std::string& path) {

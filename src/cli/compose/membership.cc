@@ -2,9 +2,12 @@
 
 #include "base/status.h"
 #include "cli/compose/conversion.h"
-#include "cli/compose/field.h"
 
 namespace skiff::cli::compose {
+
+std::string VolumeNameOf(const Field& definition, const Project& project) {
+  return definition["name"].Text(DnsLabelOf(project.name) + "_" + definition.key());
+}
 
 absl::StatusOr<Membership> MembershipOf(const Project& project) {
   Membership out;
@@ -15,6 +18,7 @@ absl::StatusOr<Membership> MembershipOf(const Project& project) {
     const bool enabled = project.Enables(service.value());
     (enabled ? out.enabled : out.disabled).insert(DnsLabelOf(service.key()));
     if (!enabled) continue;
+    out.own_names[DnsLabelOf(service.key())] = service.key();
     for (const Field& mount : service["volumes"].Items()) {
       if (mount["type"].Text("volume") == "volume") mounted.insert(mount["source"].Text());
     }
@@ -30,7 +34,7 @@ absl::StatusOr<Membership> MembershipOf(const Project& project) {
   for (const Field& entry : root["volumes"].Entries()) {
     const std::string name = DnsLabelOf(entry["name"].Text(entry.key()));
     if (mounted.contains(entry.key()) && !out.external.contains("PersistentVolumeClaim/" + name)) {
-      out.volumes.insert(name);
+      out.volumes[name] = VolumeNameOf(entry, project);
     }
   }
   SKIFF_RETURN_IF_ERROR(findings.error);

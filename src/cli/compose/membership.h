@@ -4,25 +4,32 @@
 // Threads: any; pure.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "cli/compose/field.h"
 #include "cli/compose/project.h"
 
 namespace skiff::cli::compose {
 
-// All are names of objects.
+// The items and keys are names of objects.
 struct Membership {
-  std::set<std::string> enabled;   // Services.
-  std::set<std::string> disabled;  // Services whose profiles are not enabled.
-  std::set<std::string> volumes;  // Those that an enabled service mounts, unless they are external.
+  std::set<std::string> enabled;                 // Services.
+  std::set<std::string> disabled;                // Services whose profiles are not enabled.
+  std::map<std::string, std::string> own_names;  // The enabled services' names in the files.
+  // The claims that an enabled service mounts, unless they are external, with VolumeNameOf each.
+  std::map<std::string, std::string> volumes;
   std::set<std::string> external;  // As "KIND/NAME". The project may have made them earlier.
 
   bool IsOrphan(const std::string& service) const {
     return !enabled.contains(service) && !disabled.contains(service);
   }
 };
+
+// The name that Docker would give a volume: its `name`, or else PROJECT_KEY.
+std::string VolumeNameOf(const Field& definition, const Project& project);
 
 // Unlike the conversion, this needs none of the files and variables that the services refer to.
 absl::StatusOr<Membership> MembershipOf(const Project& project);

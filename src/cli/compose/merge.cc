@@ -10,8 +10,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
 #include "base/status.h"
+#include "cli/compose/long_forms.h"
 #include "cli/compose/member_index.h"
 
 namespace skiff::cli::compose {
@@ -37,7 +37,8 @@ bool IsReplaced(const KeyPath& path) {
   if (path.size() == 5) return path[2] == "build" && (parent == "args" || parent == "labels");
   return path.size() == 4 &&
          (parent == "environment" || parent == "labels" || parent == "annotations" ||
-          parent == "ulimits" || (parent == "healthcheck" && path[3] == "test"));
+          parent == "ulimits" || parent == "sysctls" ||
+          (parent == "healthcheck" && path[3] == "test"));
 }
 
 // The options of one logging driver mean nothing to another.
@@ -75,7 +76,7 @@ std::optional<std::string> IdentityOf(const std::string& list, const JsonValue& 
     return std::nullopt;
   }
   if (!item.is_object()) return item.ToString();
-  if (list == "volumes") return std::string(absl::StripSuffix(item.TextOf("target"), "/"));
+  if (list == "volumes") return CleanTarget(item.TextOf("target"));
   if (list == "env_file") return item.TextOf("path");
   if (list != "secrets" && list != "configs") return item.ToString();
   const std::string& target = item.TextOf(item.TextOf("target").empty() ? "source" : "target");

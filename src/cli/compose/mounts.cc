@@ -2,14 +2,17 @@
 #include <climits>
 #include <filesystem>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "api/container_annotations.h"
 #include "api/quantity.h"
 #include "cli/compose/long_forms.h"
+#include "cli/compose/membership.h"
 #include "cli/compose/parts.h"
 
 namespace skiff::cli::compose {
@@ -30,19 +33,60 @@ struct Mount {
   std::string target;
   bool read_only = false;
   std::optional<int64_t> size;
+  // Of a tmpfs. As in Docker, it does not allow execution unless the file says so.
+  bool executable = false;
+  std::map<std::string, std::string> attributes = {};  // mode, uid and gid.
 };
+
+std::optional<int32_t> ModeOf(const Field& field, absl::string_view written) {
+  const std::string text(absl::StripPrefix(written, "0o"));
+  constexpr int32_t kLargest = 07777;
+  if (!text.empty() && text.size() <= 6 && text.find_first_not_of("01234567") == text.npos) {
+    if (const int32_t mode = std::stoi(text, nullptr, 8); mode <= kLargest) return mode;
+  }
+  field.Fail("expected an octal number such as 0440");
+  return std::nullopt;
+}
+
+void SetTmpfsMode(const Field& field, absl::string_view text, Mount* mount) {
+  mount->attributes["mode"] = absl::StrFormat("%o", ModeOf(field, text).value_or(0));
+}
+
+// Whether a mount option takes rights away from the container, or protects the data.
+bool IsRestrictiveOption(absl::string_view option) {
+  const std::string name = absl::AsciiStrToLower(option.substr(0, option.find('=')));
+  for (const char* known : {"ro", "readonly", "read_only", "read-only", "noexec", "nosuid", "nodev",
+                            "nosymfollow", "mode", "nr_inodes", "nr_blocks", "xprtsec", "seal"}) {
+    if (name == known) return true;
+  }
+  return absl::StartsWith(option, "sec=krb5");
+}
+
+// Warns of an option that has no effect, or fails if it is restrictive.
+void IgnoreOption(const Field& field, absl::string_view option) {
+  if (!field.Spend(1, 0)) return;
+  if (IsRestrictiveOption(option)) {
+    return field.Fail(absl::StrCat("Skiff cannot apply the option ", option,
+                                   " here; remove it to mount without it"));
+  }
+  // The value may be a password.
+  field.Note(absl::StrCat("the option ", option.substr(0, option.find('=')), " is ignored"));
+}
 
 api::QuantityProto BytesQuantity(int64_t bytes) {
   return api::Quantity::FromInt(bytes, api::Quantity::Format::kBinarySi).ToProto();
 }
 
 Mount ParseMount(const Field& item) {
-  return {item,
-          item["type"].Text("volume"),
-          item["source"].Text(),
-          item["target"].Text(),
-          item["read_only"].Bool(),
-          item["tmpfs"]["size"].Bytes()};
+  Mount out{item,
+            item["type"].Text("volume"),
+            item["source"].Text(),
+            item["target"].Text(),
+            item["read_only"].Bool(),
+            item["tmpfs"]["size"].Bytes()};
+  if (const Field mode = item["tmpfs"]["mode"]) SetTmpfsMode(mode, mode.Text(), &out);
+  for (const Field& mode : item[kUnknownModesKey].Items()) IgnoreOption(item, mode.Text());
+  return out;
 }
 
 // Of "PATH[:OPTION,...]".
@@ -55,11 +99,28 @@ Mount ParseTmpfs(const Field& item) {
       out.size = item.BytesOf(option);
     } else if (option == "ro" || option == "rw") {
       out.read_only = option == "ro";
-    } else if (option != "exec" && option != "mode=1777" && item.Spend(1, 0)) {
-      item.Warn(absl::StrCat("the option ", option, " is ignored"));
+    } else if (option == "exec" || option == "noexec") {
+      out.executable = option == "exec";
+    } else if (absl::ConsumePrefix(&option, "mode=")) {
+      SetTmpfsMode(item, option, &out);
+    } else if (absl::StartsWith(option, "uid=") || absl::StartsWith(option, "gid=")) {
+      int32_t id = 0;
+      if (!absl::SimpleAtoi(option.substr(4), &id) || id < 0) item.Fail("expected a numeric ID");
+      out.attributes[std::string(option.substr(0, 3))] = absl::StrCat(id);
+    } else if (option != "nosuid" && option != "nodev") {  // Every tmpfs has these.
+      IgnoreOption(item, option);
     }
+    if (!item.Spend(1, 0)) break;
   }
   return out;
+}
+
+// An entry of api::kTmpfsOptionsAnnotation.
+std::string TmpfsEntry(const std::string& volume, const Mount& mount) {
+  std::vector<std::string> options;
+  if (!mount.executable) options.emplace_back("noexec");
+  for (const auto& [name, value] : mount.attributes) options.push_back(name + "=" + value);
+  return absl::StrCat(volume, ":", absl::StrJoin(options, ","));
 }
 
 // The service's volumes, after those that it takes from others with `volumes_from`.
@@ -94,16 +155,26 @@ using Mounts = std::map<std::string, Mount, std::less<>>;
 Mounts MountsOf(const Field& service, const Context& context) {
   std::vector<Mount> all;
   AddVolumesOf(service, context, /*read_only=*/false, 0, &all);
-  for (const Field& item : service["tmpfs"].Items()) all.push_back(ParseTmpfs(item));
-  if (const Field size = service["shm_size"]) {
-    all.push_back({size, "tmpfs", "", "/dev/shm", false, size.Bytes()});
+  std::set<std::string> volume_targets;
+  for (const Field& item : service["volumes"].Items()) {
+    volume_targets.insert(CleanTarget(item["target"].Text()));
+  }
+  for (const Field& item : service["tmpfs"].Items()) {
+    all.push_back(ParseTmpfs(item));
+    if (volume_targets.contains(CleanTarget(all.back().target))) {
+      item.Fail("`volumes` has a mount with the same target");
+    }
+  }
+  // A mount of /dev/shm takes precedence.
+  if (const Field size = service["shm_size"]; size.Bytes() > 0) {
+    all.insert(all.begin(), {size, "tmpfs", "", "/dev/shm", false, size.Bytes()});
   }
   Mounts out;
   for (Mount& mount : all) {
     if (!absl::StartsWith(mount.target, "/") || mount.target.size() > PATH_MAX) {
       mount.field.Fail("the target must be an absolute path");
     }
-    if (mount.target != "/") mount.target = std::string(absl::StripSuffix(mount.target, "/"));
+    mount.target = CleanTarget(mount.target);
     out.insert_or_assign(mount.target, mount);
   }
   return out;
@@ -141,7 +212,6 @@ bool SetDriverSource(const Field& options, corev1::VolumeSource* source) {
   const std::string flags = options["o"].Text();
   if (!options.Spend(0, device.size() + 32 * flags.size())) return false;
   std::string server;
-  std::vector<absl::string_view> others;
   bool bind = false;
   for (absl::string_view flag : absl::StrSplit(flags, ',', absl::SkipEmpty())) {
     if (flag == "ro") options["o"].Fail("mount the volume with :ro instead");
@@ -149,7 +219,7 @@ bool SetDriverSource(const Field& options, corev1::VolumeSource* source) {
     if (absl::ConsumePrefix(&flag, "addr=")) {
       server = std::string(flag);
     } else if (flag != "bind" && flag != "rbind" && flag != "rw") {
-      others.push_back(flag);
+      IgnoreOption(options["o"], flag);
     }
   }
   if (bind) {
@@ -158,12 +228,13 @@ bool SetDriverSource(const Field& options, corev1::VolumeSource* source) {
   } else if (absl::StartsWith(type, "nfs") && absl::StrContains(device, ':')) {
     source->mutable_nfs()->set_server(server.empty() ? device.substr(0, device.find(':')) : server);
     source->mutable_nfs()->set_path(device.substr(device.find(':') + 1));
+  } else if (type == "tmpfs") {
+    options["type"].Fail("the data would be stored on disk; use the service's `tmpfs`");
   } else {
     options.Warn(
         "only bind and nfs mounts are supported; the default StorageClass is used instead");
     return false;
   }
-  if (!others.empty()) options["o"].Warn(absl::StrJoin(others, ",") + " is ignored");
   return true;
 }
 
@@ -177,8 +248,19 @@ void SetNamedVolume(const Mount& mount, Context* context, corev1::VolumeSource* 
   }
   source->mutable_persistent_volume_claim()->set_claim_name(volume.name);
   const std::string key = "PersistentVolumeClaim/" + volume.name;
-  if (external || context->shared_objects.contains(key)) return;
+  if (external) return;
+  const std::string own_name = VolumeNameOf(volume.field, context->project);
+  if (const auto known = context->shared_objects.find(key);
+      known != context->shared_objects.end()) {
+    if (!mount.field.Spend(0, own_name.size())) return;
+    const std::string& other =
+        known->second.Find("metadata")->Find("annotations")->TextOf(kNameAnnotation);
+    if (other == own_name) return;
+    return mount.field.Fail(
+        absl::StrCat(own_name, " and ", other, " both need the name ", volume.name));
+  }
   corev1::PersistentVolumeClaim claim;
+  (*claim.mutable_metadata()->mutable_annotations())[kNameAnnotation] = own_name;
   claim.mutable_spec()->add_access_modes("ReadWriteOnce");
   (*claim.mutable_spec()->mutable_resources()->mutable_requests())["storage"] =
       BytesQuantity(kClaimBytes);
@@ -189,10 +271,13 @@ void SetVolumeSource(const Mount& mount, Context* context, corev1::VolumeSource*
   if (mount.type == "bind") {
     if (mount.source.empty()) mount.field.Fail("a bind mount needs a source");
     source->mutable_host_path()->set_path(mount.source);
-    const bool creates = mount.field["bind"]["create_host_path"].Bool();
+    const Field create = mount.field["bind"]["create_host_path"];
+    const bool creates = create.Bool(mount.field["bind"].is_mapping());
     std::error_code error;
     if (std::filesystem::exists(mount.source, error)) return;
     if (!creates) {
+      // Without a type, the node would create the directory.
+      if (create) source->mutable_host_path()->set_type("Directory");
       return mount.field.Note(absl::StrCat(mount.source, " does not exist on this machine"));
     }
     source->mutable_host_path()->set_type("DirectoryOrCreate");
@@ -214,6 +299,12 @@ void SetMountOptions(const Field& item, corev1::VolumeMount* mount) {
   item["bind"]["selinux"].Skip();  // Containers have no SELinux label.
   if (const Field path = item["volume"]["subpath"]; path && path.Spend(0, path.Text().size())) {
     mount->set_sub_path(path.Text());
+  }
+  // Mounts are recursive, and so is read_only.
+  if (const Field recursive = item["bind"]["recursive"]; recursive.Text() == "disabled") {
+    recursive.Fail("Skiff cannot hide the mounts below the source");
+  } else if (recursive.Text() == "writable") {
+    recursive.Warn("the mounts below a read-only source are read-only too");
   }
   const Field propagation = item["bind"]["propagation"];
   if (absl::EndsWith(propagation.Text(), "shared")) {
@@ -298,14 +389,8 @@ std::string FileObjectFor(const Field& use, const std::string& source, bool secr
 
 int32_t FileModeOf(const Field& use) {
   constexpr int32_t kReadableByAll = 0444;
-  if (!use["mode"]) return kReadableByAll;
-  const std::string text(absl::StripPrefix(use["mode"].Text(), "0o"));
-  if (!text.empty() && text.size() <= 4 &&
-      text.find_first_not_of("01234567") == std::string::npos) {
-    return std::stoi(text, nullptr, 8);
-  }
-  use["mode"].Fail("expected an octal number such as 0440");
-  return kReadableByAll;
+  const Field mode = use["mode"];
+  return mode ? ModeOf(mode, mode.Text()).value_or(kReadableByAll) : kReadableByAll;
 }
 
 void AddFile(const Field& use, bool secret, Context* context, corev1::PodSpec* spec,
@@ -331,12 +416,14 @@ void ConvertMounts(const Field& service, Context* context, corev1::PodTemplateSp
   corev1::PodSpec* spec = pod->mutable_spec();
   const Mounts mounts = MountsOf(service, *context);
   std::vector<std::string> seeded;
+  std::vector<std::string> in_memory;
   for (const auto& [target, mount] : mounts) {
     if (!mount.field.Spend(1, 0)) return;
     corev1::VolumeSource* source = AddVolume(target, mount.read_only, spec);
     corev1::VolumeMount& added = *spec->mutable_containers(0)->mutable_volume_mounts()->rbegin();
     SetVolumeSource(mount, context, source);
     SetMountOptions(mount.field, &added);
+    if (mount.type == "tmpfs") in_memory.push_back(TmpfsEntry(added.name(), mount));
     const bool no_copy = mount.field.is_mapping() && mount.field["volume"]["nocopy"].Bool();
     if (mount.type != "volume" || no_copy || added.has_sub_path()) continue;
     if (!source->has_empty_dir() && !source->has_persistent_volume_claim()) continue;
@@ -346,6 +433,9 @@ void ConvertMounts(const Field& service, Context* context, corev1::PodTemplateSp
     }
   }
   if (!seeded.empty()) SetAnnotation(api::kSeedVolumesAnnotation, absl::StrJoin(seeded, ","), pod);
+  if (!in_memory.empty()) {
+    SetAnnotation(api::kTmpfsOptionsAnnotation, absl::StrJoin(in_memory, " "), pod);
+  }
   std::string digests;
   for (const Field& use : service["secrets"].Items()) AddFile(use, true, context, spec, &digests);
   for (const Field& use : service["configs"].Items()) AddFile(use, false, context, spec, &digests);

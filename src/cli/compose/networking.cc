@@ -1,4 +1,6 @@
 // The ports, DNS names and networks of a Compose service.
+#include <arpa/inet.h>
+
 #include <set>
 
 #include "absl/strings/ascii.h"
@@ -10,14 +12,12 @@
 #include "absl/strings/strip.h"
 #include "api/container_annotations.h"
 #include "api/int_or_string.h"
+#include "api/pod_isolation.h"
 #include "cli/compose/networks.h"
 #include "cli/compose/parts.h"
 
 namespace skiff::cli::compose {
 namespace {
-
-constexpr char kNetworkModeKey[] = "skiff.dev/network";
-constexpr char kStrictKey[] = "skiff.dev/strict";
 
 struct Port {
   std::string protocol;
@@ -69,6 +69,10 @@ void AddPorts(const Field& item, std::set<Port>* ports) {
   }
   if (host_ip.size() > 64) return item.Fail("the host's address is not valid");
   if (absl::StrContains(host_ip, ':')) return item.Warn("IPv6 is not supported; it is ignored");
+  if (in_addr parsed{}; !host_ip.empty() && inet_pton(AF_INET, host_ip.c_str(), &parsed) != 1) {
+    return item.Fail(absl::StrCat("\"", host_ip, "\" is not an IP address"));
+  }
+  if (targets.size() == 1 && published.size() > 1) item.Note("the first port of the range is used");
   for (size_t i = 0; i < targets.size(); ++i) {
     ports->insert({protocol, targets[i], published.empty() ? 0 : published[i],
                    host_ip == "0.0.0.0" ? "" : host_ip});
@@ -160,15 +164,6 @@ void AddNames(const Field& service, const Context& context, std::vector<api::Jso
   }
 }
 
-// Published ports stay open to all.
-void OpenPorts(const std::set<Port>& published, networkingv1::NetworkPolicy* policy) {
-  for (const Port& port : published) {
-    networkingv1::NetworkPolicyPort* open = policy->mutable_spec()->add_ingress()->add_ports();
-    open->set_protocol(port.protocol);
-    *open->mutable_port() = api::IntValue(port.target);
-  }
-}
-
 void AddExtraHosts(const Field& hosts, corev1::PodTemplateSpec* pod) {
   std::vector<std::string> gateways;
   for (const Field& item : hosts.Items()) {
@@ -179,9 +174,12 @@ void AddExtraHosts(const Field& hosts, corev1::PodTemplateSpec* pod) {
       gateways.push_back(parts[0]);
       continue;
     }
-    corev1::HostAlias* alias = pod->mutable_spec()->add_host_aliases();
-    alias->add_hostnames(parts[0]);
-    alias->set_ip(std::string(absl::StripSuffix(absl::StripPrefix(parts[1], "["), "]")));
+    for (const absl::string_view address : absl::StrSplit(parts[1], ',')) {
+      if (!item.Spend(1, parts[0].size())) return;
+      corev1::HostAlias* alias = pod->mutable_spec()->add_host_aliases();
+      alias->add_hostnames(parts[0]);
+      alias->set_ip(std::string(absl::StripSuffix(absl::StripPrefix(address, "["), "]")));
+    }
   }
   if (gateways.empty()) return;
   SetAnnotation(api::kHostGatewayAnnotation, absl::StrJoin(gateways, ","), pod);
@@ -216,11 +214,11 @@ std::vector<api::JsonValue> ConvertNetworking(const Field& service, bool replica
   const std::string name = DnsLabelOf(service.key());
   const std::string mode = service["network_mode"].Text();
   AddExtraHosts(service["extra_hosts"], pod);
-  if (mode != "host" && service["hostname"]) {
+  if (mode != "host" && !service["hostname"].Text().empty()) {
     spec->set_hostname(DnsLabelOf(service["hostname"].Text()));
   }
   if (mode == "none") {
-    SetAnnotation(kNetworkModeKey, "none", pod);
+    SetAnnotation(api::kPodNetworkAnnotation, api::kNoNetwork, pod);
     return objects;
   }
   AddNames(service, context, &objects);
@@ -237,10 +235,10 @@ std::vector<api::JsonValue> ConvertNetworking(const Field& service, bool replica
   const std::set<Port> published = PublishPorts(service, replicated, networks->IsInternal(service),
                                                 context, spec->mutable_containers(0), &objects);
   if (std::optional<networkingv1::NetworkPolicy> policy = networks->Join(service, pod)) {
-    OpenPorts(published, &*policy);
+    for (const Port& port : published) OpenPort(port.protocol, port.target, &*policy);
     objects.push_back(context.Manifest(name, name, &*policy));
     // A node that cannot enforce the policy then rejects the pod.
-    SetAnnotation(kStrictKey, "true", pod);
+    SetAnnotation(api::kStrictAnnotation, "true", pod);
   }
   return objects;
 }

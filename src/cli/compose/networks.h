@@ -14,6 +14,15 @@
 
 namespace skiff::cli::compose {
 
+// The networks of a workload's pods. Empty if they have no network, or the host's.
+NetworkLabels NetworksOfTemplate(const api::JsonValue& pod_template);
+
+// Admits only the members of `networks` to the service. Both names are DNS labels.
+networkingv1::NetworkPolicy IngressPolicy(const std::string& project, const std::string& service,
+                                          const NetworkLabels& networks);
+// Opens a published port to all.
+void OpenPort(const std::string& protocol, int port, networkingv1::NetworkPolicy* policy);
+
 class Networks {
  public:
   // `context` outlives this, and has its services.
@@ -22,29 +31,27 @@ class Networks {
   // Whether all networks of the service are internal.
   bool IsInternal(const Field& service) const;
 
-  // Labels the pod. Returns a policy if the service is internal, or if another service shares no
-  // network with it. The policy admits only the members of its networks.
+  // Labels the pod. Returns a policy if the service is internal, or if another service, loaded or
+  // deployed, shares no network with it. The policy admits only the members of its networks.
   std::optional<networkingv1::NetworkPolicy> Join(const Field& service,
                                                   corev1::PodTemplateSpec* pod);
 
  private:
-  struct Network {
-    std::string label;
+  // One network, or all those of a service.
+  struct Attachment {
+    NetworkLabels labels;
     bool internal = false;
-    bool shared = false;  // It has a name by which other projects may join it.
-    size_t members = 0;
   };
-  using Keys = std::set<std::string>;
 
-  Network Define(const Field& definition) const;
-  bool HasStranger(const Keys& own);
-  networkingv1::NetworkPolicyPeer MembersOf(const Network& network) const;
+  Attachment Define(const Field& definition) const;
+  void AddMember(const NetworkLabels& labels);
+  bool HasStranger(const NetworkLabels& own);
 
   const Context& context_;
-  std::map<std::string, Network> networks_;
-  std::map<std::string, Keys> by_service_;
+  std::map<std::string, Attachment> by_service_;
   // Each set of networks that a service has, and once it is known, whether another is disjoint.
-  std::map<Keys, std::optional<bool>> strangers_;
+  std::map<NetworkLabels, std::optional<bool>> strangers_;
+  std::map<std::string, size_t> set_counts_;  // For each label, how many of those sets have it.
 };
 
 }  // namespace skiff::cli::compose

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -45,6 +46,16 @@ inline void SetAnnotation(const char* key, const std::string& value, corev1::Pod
   (*pod->mutable_metadata()->mutable_annotations())[key] = value;
 }
 
+// Reads a setting that has two keys. Fails if they have different values.
+template <typename T>
+std::optional<T> Agreed(const Field& first, const Field& second,
+                        std::optional<T> (Field::*read)() const) {
+  const std::optional<T> one = (first.*read)();
+  const std::optional<T> other = (second.*read)();
+  if (one && other && one != other) second.Fail("it differs from " + first.path());
+  return one ? one : other;
+}
+
 // Whether the text is valid as the name of a label or annotation, without a prefix.
 bool IsLabelName(absl::string_view name);
 
@@ -54,6 +65,8 @@ class Networks;
 void ConvertContainer(const Field& service, Context* context, corev1::PodTemplateSpec* pod);
 // privileges.cc: the user, capabilities, namespaces and security options.
 void ConvertPrivileges(const Field& service, corev1::PodTemplateSpec* pod);
+// privileges.cc: fails for the limits on resources that no node would enforce.
+void RejectUnenforcedLimits(const Field& service);
 // mounts.cc: volumes, tmpfs, secrets and configs. The pod has its container.
 void ConvertMounts(const Field& service, Context* context, corev1::PodTemplateSpec* pod);
 // networking.cc: ports, DNS and networks. A service with `replicated` pods cannot use host ports.

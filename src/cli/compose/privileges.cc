@@ -103,7 +103,39 @@ void ConvertNamespaces(const Field& service, corev1::PodSpec* spec) {
   }
 }
 
+// Most files raise ulimits, and Skiff's own then apply. These values lower what Docker gives.
+bool IsLoweredUlimit(const std::string& name, const Field& limit) {
+  constexpr int64_t kUsualCount = 1024;
+  int64_t hard = 0;
+  if (!absl::SimpleAtoi((limit.is_mapping() ? limit["hard"] : limit).Text(), &hard) || hard < 0) {
+    return false;
+  }
+  if (name == "nproc" || name == "nofile") return hard < kUsualCount;
+  return name == "as" || name == "cpu" || name == "data" || name == "fsize";
+}
+
 }  // namespace
+
+void RejectUnenforcedLimits(const Field& service) {
+  const auto reject = [](const Field& field, absl::string_view remedy) {
+    field.Fail(absl::StrCat("Skiff cannot enforce this limit; ", remedy));
+  };
+  if (!service["cpuset"].Text().empty()) reject(service["cpuset"], "use `cpus`");
+  if (!service["cgroup_parent"].Text().empty()) {
+    reject(service["cgroup_parent"], "use `cpus`, `mem_limit` and `pids_limit`");
+  }
+  for (const char* key :
+       {"device_read_bps", "device_read_iops", "device_write_bps", "device_write_iops"}) {
+    const Field rates = service["blkio_config"][key];
+    if (!rates.Items().empty()) reject(rates, "remove it to run the service without it");
+  }
+  const Field ulimits = service["ulimits"];
+  for (const Field& limit : ulimits.Entries()) {
+    if (!IsLoweredUlimit(limit.key(), limit)) continue;
+    reject(limit, "use `pids_limit` or `mem_limit`, or call ulimit in the command");
+  }
+  if (ulimits) ulimits.Warn("this key is not supported, and is ignored");
+}
 
 void ConvertPrivileges(const Field& service, corev1::PodTemplateSpec* pod) {
   ConvertUser(service["user"], pod);

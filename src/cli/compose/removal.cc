@@ -1,7 +1,10 @@
 #include "cli/compose/removal.h"
 
 #include <iostream>
+#include <iterator>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 
@@ -10,23 +13,42 @@ namespace {
 
 using api::JsonValue;
 
-constexpr const char* kWorkloadKinds[] = {"Deployment", "DaemonSet", "Job"};
 constexpr const char* kNetworkKinds[] = {"Service", "NetworkPolicy"};
 constexpr const char* kFileKinds[] = {"Secret", "ConfigMap"};
+// Besides pods. They may have none at the moment.
+constexpr const char* kReferringKinds[] = {
+    "Deployment", "DaemonSet", "Job", "StatefulSet", "CronJob", "Ingress", "ServiceAccount"};
 
 std::string KindAndName(const JsonValue& object) {
   return absl::StrCat(object.TextOf("kind"), "/", NameOf(object));
 }
 
-void AddMounted(const JsonValue& pod, const std::string& user,
-                std::map<std::string, std::string>* users) {
-  for (const JsonValue& volume : MemberOf(MemberOf(pod, "spec"), "volumes").items()) {
-    users->emplace(
-        "PersistentVolumeClaim/" + MemberOf(volume, "persistentVolumeClaim").TextOf("claimName"),
-        user);
-    users->emplace("Secret/" + MemberOf(volume, "secret").TextOf("secretName"), user);
-    users->emplace("ConfigMap/" + MemberOf(volume, "configMap").TextOf("name"), user);
+// Adds the claims, Secrets and ConfigMaps that `value`, the member `key` of its parent, refers to.
+void AddReferences(absl::string_view key, const JsonValue& value, const std::string& user,
+                   std::map<std::string, std::string>* users) {
+  if (key == "metadata" || key == "status") return;
+  if (key == "claimName") users->emplace("PersistentVolumeClaim/" + value.text(), user);
+  if (key == "secretName") users->emplace("Secret/" + value.text(), user);
+  if (key == "secret" || key == "secrets" || key == "imagePullSecrets" || key == "secretRef" ||
+      key == "secretKeyRef" || key == "nodePublishSecretRef") {
+    users->emplace("Secret/" + value.TextOf("name"), user);
   }
+  if (key == "configMap" || key == "configMapRef" || key == "configMapKeyRef") {
+    users->emplace("ConfigMap/" + value.TextOf("name"), user);
+  }
+  for (const JsonValue& item : value.items()) AddReferences(key, item, user, users);
+  for (const auto& [name, member] : value.entries()) AddReferences(name, member, user, users);
+}
+
+// Whether the object records a name other than `own_name`. One from an earlier version has none.
+bool HasOtherName(const JsonValue& live, const std::string& own_name) {
+  const std::string& recorded = AnnotationsOf(live).TextOf(kNameAnnotation);
+  return !recorded.empty() && recorded != own_name;
+}
+
+std::string ServiceNameOf(const JsonValue& object) {
+  const std::string& recorded = AnnotationsOf(object).TextOf(kNameAnnotation);
+  return recorded.empty() ? ServiceOf(object) : recorded;
 }
 
 bool HasOtherFile(const JsonValue& live, const JsonValue& wanted) {
@@ -37,6 +59,25 @@ bool HasOtherFile(const JsonValue& live, const JsonValue& wanted) {
 }
 
 }  // namespace
+
+absl::StatusOr<Removal> Removal::Open(DeployedProject* deployed, Membership membership,
+                                      Orphans orphans, absl::Duration timeout) {
+  std::vector<JsonValue> workloads;
+  for (const char* kind : kWorkloadKinds) {
+    SKIFF_ASSIGN_OR_RETURN(std::vector<JsonValue> listed, deployed->List(kind));
+    absl::c_move(listed, std::back_inserter(workloads));
+  }
+  for (const JsonValue& workload : workloads) {
+    const auto own = membership.own_names.find(ServiceOf(workload));
+    // An orphan that may be removed is simply replaced.
+    if (orphans == Orphans::kRemove || own == membership.own_names.end()) continue;
+    if (HasOtherName(workload, own->second)) membership.enabled.erase(own->first);
+  }
+  Removal out(deployed, std::move(membership), orphans, timeout);
+  std::erase_if(workloads, [&out](const JsonValue& one) { return out.Covers(ServiceOf(one)); });
+  out.staying_ = std::move(workloads);
+  return out;
+}
 
 bool Removal::Covers(const std::string& service) const {
   return membership_.enabled.contains(service) ||
@@ -49,7 +90,7 @@ void Removal::WarnIfOrphan(const JsonValue& object) const {
       !membership_.IsOrphan(service)) {
     return;
   }
-  std::cerr << "Warning: service " << service
+  std::cerr << "Warning: service " << ServiceNameOf(object)
             << " is in the project but not in these files; --remove-orphans removes it\n";
 }
 
@@ -66,15 +107,28 @@ absl::Status Removal::DeleteKind(const std::string& kind, const std::set<std::st
 
 absl::StatusOr<std::map<std::string, std::string>> Removal::RemainingUsers() {
   std::map<std::string, std::string> out;
-  for (const char* kind : kWorkloadKinds) {
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> workloads, deployed_->List(kind));
-    for (const JsonValue& workload : workloads) {
-      if (Covers(ServiceOf(workload))) continue;
-      AddMounted(TemplateOf(workload), "service " + NameOf(workload), &out);
+  const auto add = [&](const std::vector<JsonValue>& objects) {
+    for (const JsonValue& object : objects) {
+      const bool is_service = deployed_->Owns(object) && !ServiceOf(object).empty();
+      if (is_service && Covers(ServiceOf(object))) continue;
+      const std::string user =
+          is_service ? "service " + ServiceOf(object)
+                     : absl::AsciiStrToLower(object.TextOf("kind")) + " " + NameOf(object);
+      AddReferences("", object, user, &out);
     }
+  };
+  for (const char* kind : kReferringKinds) {
+    const absl::StatusOr<std::vector<JsonValue>> objects = deployed_->ListAll(kind);
+    if (absl::IsPermissionDenied(objects.status())) {
+      std::cerr << "Warning: you may not list the kind " << kind
+                << ", so its use of the project's secrets, configs and volumes is not checked\n";
+      continue;
+    }
+    SKIFF_RETURN_IF_ERROR(objects.status());
+    add(*objects);
   }
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> pods, deployed_->ListForeignPods());
-  for (const JsonValue& pod : pods) AddMounted(pod, "pod " + NameOf(pod), &out);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<JsonValue> pods, deployed_->ListAll("Pod"));
+  add(pods);
   return out;
 }
 
@@ -83,7 +137,13 @@ absl::Status Removal::DeleteVolumes(const std::map<std::string, std::string>& us
   std::set<std::string> deleted;
   SKIFF_ASSIGN_OR_RETURN(const auto claims, deployed_->List("PersistentVolumeClaim"));
   for (const JsonValue& claim : claims) {
-    if (!membership_.volumes.contains(NameOf(claim))) continue;
+    const auto own = membership_.volumes.find(NameOf(claim));
+    if (own == membership_.volumes.end()) continue;
+    if (HasOtherName(claim, own->second)) {
+      std::cerr << "Warning: claim " << NameOf(claim) << " is kept, because it holds the volume "
+                << AnnotationsOf(claim).TextOf(kNameAnnotation) << ", not " << own->second << "\n";
+      continue;
+    }
     if (const auto user = users.find(KindAndName(claim)); user != users.end()) {
       std::cerr << "Warning: volume " << NameOf(claim) << " is kept, because " << user->second
                 << " uses it\n";
@@ -119,7 +179,31 @@ absl::Status Removal::Down(bool volumes) {
   return volumes ? DeleteVolumes(users) : absl::OkStatus();
 }
 
+absl::Status Removal::CheckClaims(const Conversion& wanted) {
+  std::map<std::string, std::string> own_names;
+  for (const JsonValue& object : wanted.shared_objects) {
+    own_names[KindAndName(object)] = AnnotationsOf(object).TextOf(kNameAnnotation);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const auto claims, deployed_->List("PersistentVolumeClaim"));
+  for (const JsonValue& claim : claims) {
+    const auto own = own_names.find(KindAndName(claim));
+    if (own == own_names.end() || !HasOtherName(claim, own->second)) continue;
+    return absl::AlreadyExistsError(
+        absl::StrCat("volume ", own->second, " needs the claim ", NameOf(claim),
+                     ", which holds the volume ", AnnotationsOf(claim).TextOf(kNameAnnotation),
+                     ": rename it, or mark it external to use that data"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Removal::CheckConflicts(const Conversion& wanted) {
+  for (const JsonValue& workload : staying_) {
+    const auto own = membership_.own_names.find(ServiceOf(workload));
+    if (own == membership_.own_names.end()) continue;
+    return absl::AlreadyExistsError(absl::StrCat(
+        "service ", own->second, " needs the name ", own->first, ", which service ",
+        ServiceNameOf(workload), " has: rename one, or replace it with --remove-orphans"));
+  }
   std::map<std::string, JsonValue> live;
   for (const char* kind : {"Service", "Secret", "ConfigMap"}) {
     SKIFF_ASSIGN_OR_RETURN(std::vector<JsonValue> objects, deployed_->List(kind));
@@ -150,6 +234,7 @@ absl::Status Removal::CheckConflicts(const Conversion& wanted) {
 
 absl::Status Removal::MakeRoomFor(const Conversion& wanted) {
   SKIFF_RETURN_IF_ERROR(CheckConflicts(wanted));
+  SKIFF_RETURN_IF_ERROR(CheckClaims(wanted));
   std::set<std::string> kept;
   for (const Service& service : wanted.services) {
     for (const JsonValue& object : service.objects) kept.insert(KindAndName(object));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -15,6 +16,10 @@ namespace {
 
 constexpr size_t kNowhere = absl::string_view::npos;
 constexpr int kMaxBraceDepth = 50;
+constexpr absl::string_view kNoBreakSpace = "\xC2\xA0";
+constexpr absl::string_view kByteOrderMark = "\xEF\xBB\xBF";
+// A line, an escape or a dollar sign takes about as long as copying this many bytes.
+constexpr size_t kTokenCost = 32;
 
 absl::string_view TakeName(absl::string_view* text) {
   size_t size = 0;
@@ -27,14 +32,14 @@ absl::string_view TakeName(absl::string_view* text) {
   return name;
 }
 
-// `text` follows an opening brace.
+// `text` follows an opening brace. If the braces do not balance, the last one closes it.
 size_t ClosingBrace(absl::string_view text) {
   int depth = 1;
-  for (size_t i = 0; i < text.size() && depth < kMaxBraceDepth; ++i) {
-    if (text[i] == '{') ++depth;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '{' && ++depth == kMaxBraceDepth) return kNowhere;
     if (text[i] == '}' && --depth == 0) return i;
   }
-  return kNowhere;
+  return text.rfind('}');
 }
 
 const std::string* Lookup(const Scope& scope, absl::string_view name) {
@@ -74,6 +79,31 @@ absl::string_view TakeLine(absl::string_view* text) {
   return line;
 }
 
+// As in Docker Compose, a no-break space counts as white space around names and values.
+absl::string_view TrimmedStart(absl::string_view text) {
+  while (absl::ConsumePrefix(&text, " ") || absl::ConsumePrefix(&text, "\t") ||
+         absl::ConsumePrefix(&text, kNoBreakSpace)) {
+  }
+  return text;
+}
+
+absl::string_view Trimmed(absl::string_view text) {
+  do {
+    text = absl::StripAsciiWhitespace(TrimmedStart(text));
+  } while (absl::ConsumeSuffix(&text, kNoBreakSpace));
+  return text;
+}
+
+// Letters of any script, but no typographic quotes or invisible characters (U+2000 to U+203F). A
+// label file has names with a slash.
+bool IsEnvName(absl::string_view name) {
+  const auto allowed = [](char c) {
+    return absl::ascii_isalnum(c) || !absl::ascii_isascii(c) || absl::StrContains("_.-[]/", c);
+  };
+  return !name.empty() && absl::c_all_of(name, allowed) && !absl::StrContains(name, "\xE2\x80") &&
+         !absl::StrContains(name, kByteOrderMark) && !absl::StrContains(name, kNoBreakSpace);
+}
+
 // Resolves the escapes of a value in double quotes, to the form that Interpolate reads.
 std::string Unescaped(absl::string_view text) {
   constexpr absl::string_view kLetters = "abfnrtv\\\"";
@@ -98,11 +128,11 @@ std::string Unescaped(absl::string_view text) {
 
 // Takes a value. Returns it in the form that Interpolate reads.
 absl::StatusOr<std::string> TakeEnvValue(absl::string_view* text) {
-  text->remove_prefix(std::min(text->size(), text->find_first_not_of(" \t")));
+  *text = TrimmedStart(*text);
   const char quote = text->empty() ? ' ' : text->front();
   if (quote != '"' && quote != '\'') {
     const absl::string_view line = TakeLine(text);
-    return std::string(absl::StripAsciiWhitespace(line.substr(0, line.find(" #"))));
+    return std::string(Trimmed(line.substr(0, line.find(" #"))));
   }
   size_t end = 1;
   while (end < text->size() && (*text)[end] != quote) end += (*text)[end] == '\\' ? 2 : 1;
@@ -120,7 +150,7 @@ absl::Status TakeEnvLine(absl::string_view* text, const Scope& scope, Inputs* in
                          Variables* out) {
   const absl::string_view before = text->substr(0, text->find_first_of("=:\n"));
   const bool assigns = before.size() < text->size() && (*text)[before.size()] != '\n';
-  absl::string_view name = absl::StripAsciiWhitespace(before);
+  absl::string_view name = Trimmed(before);
   if (absl::StartsWith(name, "#") || (name.empty() && !assigns)) {
     TakeLine(text);
     return absl::OkStatus();
@@ -128,8 +158,9 @@ absl::Status TakeEnvLine(absl::string_view* text, const Scope& scope, Inputs* in
   if (absl::ConsumePrefix(&name, "export ") || absl::ConsumePrefix(&name, "export\t")) {
     name = absl::StripAsciiWhitespace(name);
   }
-  if (name.empty() || name.find_first_of(" \t\"'") != kNowhere) {
-    return absl::InvalidArgumentError("expected NAME=VALUE");
+  if (!IsEnvName(name)) {
+    return absl::InvalidArgumentError(
+        "expected NAME=VALUE, with only letters, digits, dots, dashes and underscores in the name");
   }
   if (!assigns) {
     TakeLine(text);
@@ -148,19 +179,27 @@ absl::Status TakeEnvLine(absl::string_view* text, const Scope& scope, Inputs* in
 absl::StatusOr<std::string> ReadEnvText(const std::string& path, Inputs* inputs) {
   SKIFF_ASSIGN_OR_RETURN(const std::string raw, inputs->Read(path));
   if (absl::StrContains(raw, '\0')) return absl::InvalidArgumentError(path + " is not in UTF-8");
+  const auto tokens =
+      absl::c_count_if(raw, [](char c) { return c == '\n' || c == '\r' || c == '$' || c == '\\'; });
+  SKIFF_RETURN_IF_ERROR(inputs->Count(0, kTokenCost * static_cast<size_t>(tokens)));
+  // JsonString replaces what is not UTF-8.
+  if (!absl::c_all_of(raw, absl::ascii_isascii) &&
+      absl::StrContains(api::JsonString(raw), "\xEF\xBF\xBD")) {
+    inputs->Warn(path + " is not in UTF-8; its other characters become U+FFFD");
+  }
   const char* const line_end = absl::StrContains(raw, '\n') ? "\r\n" : "\r";
-  return absl::StrReplaceAll(absl::StripPrefix(raw, "\xEF\xBB\xBF"), {{line_end, "\n"}});
+  return absl::StrReplaceAll(absl::StripPrefix(raw, kByteOrderMark), {{line_end, "\n"}});
 }
 
 }  // namespace
 
 absl::StatusOr<std::string> Interpolate(absl::string_view text, const Scope& scope,
                                         Inputs* inputs) {
-  constexpr size_t kReferenceCost = 32;  // A lookup takes time even if the value is empty.
   std::string out;
   for (size_t dollar = text.find('$'); dollar != kNowhere; dollar = text.find('$')) {
     absl::StrAppend(&out, text.substr(0, dollar));
     text.remove_prefix(dollar + 1);
+    SKIFF_RETURN_IF_ERROR(inputs->Count(0, kTokenCost));
     absl::string_view expression;
     if (absl::ConsumePrefix(&text, "{")) {
       const size_t end = ClosingBrace(text);
@@ -172,8 +211,10 @@ absl::StatusOr<std::string> Interpolate(absl::string_view text, const Scope& sco
       out.push_back('$');
       continue;
     }
+    // Each level of nested braces reads the expression again.
+    SKIFF_RETURN_IF_ERROR(inputs->Count(0, expression.size()));
     SKIFF_ASSIGN_OR_RETURN(const std::string value, Substitute(expression, scope, inputs));
-    SKIFF_RETURN_IF_ERROR(inputs->Count(0, kReferenceCost + expression.size() + value.size()));
+    SKIFF_RETURN_IF_ERROR(inputs->Count(0, value.size()));
     out += value;
   }
   return absl::StrCat(out, text);
