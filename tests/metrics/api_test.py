@@ -114,6 +114,14 @@ class MetricsApiTest(SimulatedCluster):
         item, = self.raw(f"{CUSTOM}/namespaces/default/pods/*/load")["items"]
         self.assertEqual((item["value"], item["describedObject"]["name"]), ("3", "a"))
 
+    def test_both_versions_are_served(self):
+        group = self.raw("/apis/metrics.k8s.io")
+        self.assertEqual([each["version"] for each in group["versions"]], ["v1", "v1beta1"])
+        for version in "metrics.k8s.io/v1", "metrics.k8s.io/v1beta1":
+            listed = self.raw(f"/apis/{version}/nodes")
+            self.assertEqual((listed["apiVersion"], listed["items"][0]["metadata"]["name"]),
+                             (version, "node-0"))
+
     def test_the_view_role_reads_metrics(self):
         self.assertIn("Forbidden", self.kubectl("top", "pod", "a", "--as", "viewer", code=1)[1])
         self.kubectl("create", "rolebinding", "viewer", "--clusterrole", "view", "--user", "viewer")

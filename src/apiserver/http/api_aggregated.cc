@@ -26,7 +26,8 @@ bool TakesLong(const RequestInfo& info) {
 void ApiHandler::AnswerElsewhere(const ExchangePtr& exchange, absl::string_view group,
                                  absl::string_view version, const User& user) {
   const AggregatedApi* const api = WhatIsServed().Elsewhere(group, version);
-  if (api == nullptr || api == &BuiltInResourceMetrics()) {
+  const auto is_it = [api](const AggregatedApi& built_in) { return &built_in == api; };
+  if (api == nullptr || absl::c_any_of(BuiltInResourceMetrics(), is_it)) {
     if (ServesMetrics(*server_) && ServeMetricsApi(exchange, server_, loop_)) return;
     return SendNothingThere(*exchange, group);
   }

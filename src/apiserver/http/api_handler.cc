@@ -319,9 +319,9 @@ const Discovery& ApiHandler::WhatIsServed() {
   std::shared_ptr<const AggregatedApis> aggregated = server_->aggregated();
   if (discovery_ == nullptr || discovery_->custom() != custom ||
       discovery_->aggregated() != aggregated) {
-    discovery_ =
-        std::make_unique<Discovery>(std::move(custom), std::move(aggregated),
-                                    ServesMetrics(*server_) ? &BuiltInResourceMetrics() : nullptr);
+    discovery_ = std::make_unique<Discovery>(
+        std::move(custom), std::move(aggregated),
+        ServesMetrics(*server_) ? BuiltInResourceMetrics() : absl::Span<const AggregatedApi>());
     documents_.clear();
   }
   return *discovery_;

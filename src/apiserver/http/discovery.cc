@@ -129,7 +129,7 @@ std::string ApiVersionsJson(absl::string_view server_address) {
 
 Discovery::Discovery(std::vector<CustomDefinitionPtr> custom,
                      std::shared_ptr<const AggregatedApis> aggregated,
-                     const AggregatedApi* fallback)
+                     absl::Span<const AggregatedApi> fallback)
     : custom_(std::move(custom)), aggregated_(std::move(aggregated)) {
   const auto add = [this](const api::ResourceInfo& resource) {
     VersionOf(resource.group, resource.version)->resources.push_back(&resource);
@@ -154,8 +154,8 @@ Discovery::Discovery(std::vector<CustomDefinitionPtr> custom,
       if (version->resources.empty()) version->elsewhere = api.get();
     }
   }
-  if (fallback != nullptr && Find(fallback->group, fallback->version) == nullptr) {
-    VersionOf(fallback->group, fallback->version)->elsewhere = fallback;
+  if (!fallback.empty() && Find(fallback.front().group) == nullptr) {
+    for (const AggregatedApi& api : fallback) VersionOf(api.group, api.version)->elsewhere = &api;
   }
   std::stable_sort(groups_.begin(), groups_.end(), [](const Group& a, const Group& b) {
     return api::GroupPriority(a.name) > api::GroupPriority(b.name);

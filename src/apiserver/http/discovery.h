@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 #include "apiserver/aggregation/aggregated_api.h"
 #include "apiserver/custom/definition.h"
 
@@ -19,10 +20,11 @@ std::string VersionJson();                                      // GET /version
 // Threads: any; immutable.
 class Discovery {
  public:
-  // `aggregated`: null for none. `fallback` is listed like those unless its version is taken.
+  // `aggregated`: null for none. `fallback` has the versions of one group, which are listed like
+  // those unless the group is taken.
   explicit Discovery(std::vector<CustomDefinitionPtr> custom,
                      std::shared_ptr<const AggregatedApis> aggregated = nullptr,
-                     const AggregatedApi* fallback = nullptr);
+                     absl::Span<const AggregatedApi> fallback = {});
 
   const std::vector<CustomDefinitionPtr>& custom() const { return custom_; }
   const std::shared_ptr<const AggregatedApis>& aggregated() const { return aggregated_; }

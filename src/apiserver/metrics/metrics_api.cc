@@ -15,8 +15,13 @@ void QueryMetricsApi(Server* server, const client::MetricsQuery& query,
   const std::shared_ptr<const AggregatedApis> adapters = server->aggregated();
   if (adapters != nullptr && server->metrics_collector() != nullptr) {
     for (const auto& adapter : *adapters) {
-      if (adapter->group != query.api->group || adapter->version != query.api->version) continue;
-      return server->metrics_collector()->QueryAdapter(*adapter, *server->snapshot(), query,
+      client::MetricsQuery forwarded = query;
+      if (IsResourceMetricsApi(*query.api) && adapter->version == kResourceMetricsV1Api.version) {
+        forwarded.api = &kResourceMetricsV1Api;
+      }
+      if (adapter->group != forwarded.api->group || adapter->version != forwarded.api->version)
+        continue;
+      return server->metrics_collector()->QueryAdapter(*adapter, *server->snapshot(), forwarded,
                                                        std::move(done));
     }
   }
@@ -24,7 +29,7 @@ void QueryMetricsApi(Server* server, const client::MetricsQuery& query,
     return done(api::ServiceUnavailable(absl::StrCat(
         query.api->group, " is disabled; install an adapter or start without --disable metrics")));
   }
-  if (query.api == &client::kResourceMetricsApi) {
+  if (IsResourceMetricsApi(*query.api)) {
     QueryResourceMetrics(server, query, std::move(done));
   } else if (query.api == &client::kCustomMetricsApi) {
     QueryCustomMetrics(server, query, std::move(done));
@@ -41,20 +46,22 @@ std::string MetricsResourceList(const client::MetricsApi& api) {
       R"("verbs":["get","list"]})";
   return absl::StrCat(R"({"kind":"APIResourceList","apiVersion":"v1","groupVersion":")", api.group,
                       "/", api.version, R"(","resources":[)",
-                      &api == &client::kResourceMetricsApi ? kNodesAndPods : "", "]}");
+                      IsResourceMetricsApi(api) ? kNodesAndPods : "", "]}");
 }
 
-const AggregatedApi& BuiltInResourceMetrics() {
-  static const AggregatedApi* const kApi = [] {
-    auto* out = new AggregatedApi();
-    out->group = std::string(client::kResourceMetricsApi.group);
-    out->version = std::string(client::kResourceMetricsApi.version);
-    out->available = true;
-    out->resources = *AggregatedResources(out->group, out->version,
-                                          MetricsResourceList(client::kResourceMetricsApi));
+absl::Span<const AggregatedApi> BuiltInResourceMetrics() {
+  static const auto* const kApis = [] {
+    auto* out = new std::vector<AggregatedApi>();
+    for (const client::MetricsApi& api : {kResourceMetricsV1Api, client::kResourceMetricsApi}) {
+      AggregatedApi& added = out->emplace_back();
+      added.group = std::string(api.group);
+      added.version = std::string(api.version);
+      added.available = true;
+      added.resources = *AggregatedResources(added.group, added.version, MetricsResourceList(api));
+    }
     return out;
   }();
-  return *kApi;
+  return *kApis;
 }
 
 }  // namespace skiff::apiserver

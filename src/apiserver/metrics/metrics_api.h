@@ -5,11 +5,19 @@
 
 #include <string>
 
+#include "absl/types/span.h"
 #include "apiserver/metrics/collector.h"
 #include "apiserver/rest/server.h"
 #include "client/metrics_query.h"
 
 namespace skiff::apiserver {
+
+// The stable version of client::kResourceMetricsApi, with the same content.
+inline constexpr client::MetricsApi kResourceMetricsV1Api = {"metrics.k8s.io", "v1"};
+
+inline bool IsResourceMetricsApi(const client::MetricsApi& api) {
+  return api.group == client::kResourceMetricsApi.group;
+}
 
 // Whether the server answers for the metrics APIs that have no APIService.
 bool ServesMetrics(const Server& server);
@@ -30,8 +38,9 @@ void QueryExternalMetrics(Server* server, const client::MetricsQuery& query,
 // Returns an API's APIResourceList. It names no published metric, since every user may read it.
 std::string MetricsResourceList(const client::MetricsApi& api);
 
-// Describes metrics.k8s.io for discovery. The other two groups are not listed there: their
-// resources are arbitrary names, and clients report a group without resources as an error.
-const AggregatedApi& BuiltInResourceMetrics();
+// Describes the versions of metrics.k8s.io for discovery. The other two groups are not listed
+// there: their resources are arbitrary names, and clients report a group without resources as an
+// error.
+absl::Span<const AggregatedApi> BuiltInResourceMetrics();
 
 }  // namespace skiff::apiserver

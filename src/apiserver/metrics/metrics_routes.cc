@@ -33,7 +33,7 @@ std::optional<client::MetricsQuery> ReadMetricsQuery(const client::MetricsApi& a
   query.resource = std::string(info.resource);
   query.name = std::string(info.name);
   query.label_selector = selector;
-  if (&api == &client::kResourceMetricsApi) {
+  if (IsResourceMetricsApi(api)) {
     query.field_selector = std::string(request.Query("fieldSelector"));
     const bool nodes = info.resource == "nodes" && info.name_space.empty();
     const bool pods = info.resource == "pods" && (!info.name_space.empty() || info.name.empty());
@@ -115,7 +115,7 @@ void AnswerMetricsQuery(const std::shared_ptr<Exchange>& exchange, Server* serve
   }
   Offer offer;
   offer.protobuf = false;
-  offer.table = query.api == &client::kResourceMetricsApi;
+  offer.table = IsResourceMetricsApi(*query.api);
   const auto format = Negotiate(request.Header("accept"), offer);
   const absl::Status valid = format.ok() ? CheckIncludeObject(request) : format.status();
   if (!valid.ok()) return SendError(*exchange, valid);
@@ -126,7 +126,7 @@ void AnswerMetricsQuery(const std::shared_ptr<Exchange>& exchange, Server* serve
       SendMetricsBody(*exchange, format, std::move(body));
     });
   };
-  if (query.api == &client::kResourceMetricsApi) {
+  if (IsResourceMetricsApi(*query.api)) {
     QueryResourceMetrics(server, query, answer);
   } else if (query.api == &client::kCustomMetricsApi) {
     QueryCustomMetrics(server, query, answer);
@@ -139,8 +139,8 @@ void AnswerMetricsQuery(const std::shared_ptr<Exchange>& exchange, Server* serve
 
 bool ServeMetricsApi(const std::shared_ptr<Exchange>& exchange, Server* server, Executor* loop) {
   const Request& request = exchange->request();
-  for (const client::MetricsApi* api :
-       {&client::kResourceMetricsApi, &client::kCustomMetricsApi, &client::kExternalMetricsApi}) {
+  for (const client::MetricsApi* api : {&kResourceMetricsV1Api, &client::kResourceMetricsApi,
+                                        &client::kCustomMetricsApi, &client::kExternalMetricsApi}) {
     const std::string root = absl::StrCat("/apis/", api->group, "/", api->version);
     if (absl::StripSuffix(request.path, "/") == root && IsRead(request)) {
       SendJson(*exchange, 200, MetricsResourceList(*api));

@@ -1,4 +1,4 @@
-// metrics.k8s.io/v1beta1 (metrics_api.h).
+// metrics.k8s.io/v1 and v1beta1 (metrics_api.h).
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "api/conditions.h"
@@ -9,8 +9,6 @@
 
 namespace skiff::apiserver {
 namespace {
-
-constexpr char kResourceMetricsVersion[] = R"("apiVersion":"metrics.k8s.io/v1beta1",)";
 
 absl::Status NoResourceMetrics(const client::MetricsQuery& query) {
   api::ResourceInfo resource{};
@@ -85,12 +83,14 @@ std::vector<std::string> ResourceMetricsItems(const std::vector<api::ObjectPtr>&
 absl::StatusOr<std::string> ResourceMetricsBody(const client::MetricsQuery& query,
                                                 const std::vector<std::string>& items) {
   const char* const kind = query.resource == "pods" ? "PodMetrics" : "NodeMetrics";
+  const std::string version =
+      absl::StrCat(R"("apiVersion":"metrics.k8s.io/)", query.api->version, "\",");
   if (!query.name.empty()) {
     if (items.empty()) return NoResourceMetrics(query);
-    return absl::StrCat(R"({"kind":")", kind, "\",", kResourceMetricsVersion, items[0], "}");
+    return absl::StrCat(R"({"kind":")", kind, "\",", version, items[0], "}");
   }
-  std::string out = absl::StrCat(R"({"kind":")", kind, "List\",", kResourceMetricsVersion,
-                                 R"("metadata":{},"items":[)");
+  std::string out =
+      absl::StrCat(R"({"kind":")", kind, "List\",", version, R"("metadata":{},"items":[)");
   for (const std::string& item : items) {
     absl::StrAppend(&out, out.back() == '[' ? "{" : ",{", item, "}");
   }
