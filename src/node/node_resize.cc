@@ -1,5 +1,6 @@
 // Node giving containers other resources while they run: whether there are as many (resize.h), and
 // the steps. Some are for another image as well: the container ends, only to run again.
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -56,10 +57,17 @@ void Node::Judge(const std::string& uid, Pod& pod) {
   if (delay && delay->reason == "Deferred") deferred_.insert(uid);
   NoteResize(pod, delay ? delay->reason : "Started");
   if (delay) return;
-  const auto never_began = [&](const std::string& name) {
-    return FindContainer(pod.state, name) == nullptr;
+  // An init container that has completed needs no resize either.
+  const auto has_no_process = [&](const std::string& name) {
+    const runtime::ContainerState* state = FindContainer(pod.state, name);
+    const auto& inits = typed.spec().init_containers();
+    return state == nullptr ||
+           (state->phase == runtime::ContainerPhase::kExited &&
+            std::any_of(inits.begin(), inits.end(), [&](const corev1::Container& init) {
+              return init.name() == name && !IsSidecar(init, true);
+            }));
   };
-  BeginWith(typed, never_began, &pod.memory.resize);
+  BeginWith(typed, has_no_process, &pod.memory.resize);
 }
 
 api::ResourceAmounts Node::KeptForOthers(const std::string& uid) const {

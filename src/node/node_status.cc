@@ -150,6 +150,8 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
   }
   *status->mutable_node_info() = SystemInfo();
   DescribeRuntimes(options, status);
+  status->clear_declared_features();
+  status->add_declared_features("InPlacePodVerticalScalingInitContainers");
   SetCondition("MemoryPressure", false, "KubeletHasSufficientMemory",
                "kubelet has sufficient memory available", now, status);
   SetCondition("DiskPressure", false, "KubeletHasNoDiskPressure", "kubelet has no disk pressure",

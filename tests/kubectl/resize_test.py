@@ -42,6 +42,28 @@ class Resize(KubectlTest):
             self.assertEqual(self.limit("grows"), size)
         self.assertEqual(self.main("grows")["restartCount"], 0)
 
+    def test_an_init_container_is_resized_while_it_runs_and_afterwards(self):
+        pod = sized("early")
+        pod["spec"]["initContainers"] = [dict(
+            pod["spec"]["containers"][0], name="init",
+            command=["sh", "-c", "until test -e /tmp/done; do sleep 0.1; done"])]
+        self.create(pod, until="jsonpath={.status.initContainerStatuses[0].started}=true")
+
+        def resize(memory):
+            container = {"name": "init", "resources": {"limits": {"memory": memory}}}
+            self.kubectl("patch", "pod", "early", "--subresource", "resize", "--patch",
+                         json.dumps({"spec": {"initContainers": [container]}}))
+            self.kubectl("wait", "pod/early", "--for", "jsonpath={.status.initContainerStatuses[0]"
+                         f".resources.limits.memory}}={memory}")
+
+        resize("128Mi")
+        limit = self.kubectl("exec", "early", "-c", "init", "--", "sh", "-c", LIMIT)[0]
+        self.assertEqual(int(limit), 128 << 20)
+        self.kubectl("exec", "early", "-c", "init", "--", "sh", "-c", "(sleep 1; : >/tmp/done) >&- 2>&- &")
+        self.kubectl("wait", "pod/early", "--for", "condition=Ready")
+        resize("96Mi")
+        eventually(lambda: self.kubectl("events", "--for", "pod/early")[0].count("ResizeCompleted"), 2)
+
     def test_an_editor_changes_them(self):
         self.create(sized("edited"))
         editor = f"{self.directory}/editor"

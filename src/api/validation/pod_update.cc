@@ -433,11 +433,16 @@ void CheckResize(const corev1::Pod& now, const corev1::Pod& old, ErrorList* erro
   }
   for (int i = 0; i < inits.size(); ++i) {
     const corev1::Container& before = old.spec().init_containers(i);
-    if (before.restart_policy() == "Always") {
-      CheckResizedContainer(inits[i], before, "for sidecar containers ",
-                            (path / "initContainers")[i], errors);
-    } else if (!LooksSame(inits[i], before)) {
-      errors->Forbidden(path, "resources for non-sidecar init containers are immutable");
+    const Path at = (path / "initContainers")[i];
+    CheckResizedContainer(inits[i], before, "for init or sidecar containers ", at, errors);
+    const auto& policies = before.resize_policy();
+    const bool restarts = std::any_of(policies.begin(), policies.end(), [](const auto& policy) {
+      return policy.restart_policy() == "RestartContainer";
+    });
+    if (restarts && before.restart_policy() != "Always" && !LooksSame(inits[i], before)) {
+      errors->Forbidden(
+          at,
+          "non-sidecar init containers with a resize policy of RestartContainer cannot be resized");
     }
   }
   for (int i = 0; i < now.spec().containers_size(); ++i) {
