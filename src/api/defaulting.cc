@@ -4,6 +4,7 @@
 #include "api/int_or_string.h"
 #include "k8s.io/api/admissionregistration/v1/generated.pb.h"
 #include "k8s.io/api/autoscaling/v2/generated.pb.h"
+#include "k8s.io/api/certificates/v1/generated.pb.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 #include "k8s.io/api/flowcontrol/v1/generated.pb.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
@@ -16,6 +17,12 @@
 
 namespace skiff::api {
 namespace {
+
+void PodCertificateRequestDefaults(certificatesv1::PodCertificateRequest* request) {
+  if (!request->spec().has_max_expiration_seconds()) {
+    request->mutable_spec()->set_max_expiration_seconds(24 * 3600);
+  }
+}
 
 void SecretDefaults(corev1::Secret* secret) {
   if (secret->type().empty()) secret->set_type("Opaque");
@@ -132,6 +139,7 @@ void SetDefaults(google::protobuf::Message* object) {
       MakeDefaults<corev1::Secret, SecretDefaults>(),
       MakeDefaults<corev1::Namespace, NamespaceDefaults>(),
       MakeDefaults<corev1::Node, NodeDefaults>(),
+      MakeDefaults<certificatesv1::PodCertificateRequest, PodCertificateRequestDefaults>(),
       MakeDefaults<nodev1::RuntimeClass, RuntimeClassDefaults>(),
       MakeDefaults<rbacv1::RoleBinding, RoleBindingDefaults>(),
       MakeDefaults<rbacv1::ClusterRoleBinding, ClusterRoleBindingDefaults>(),

@@ -98,6 +98,18 @@ const Selectable<certificatesv1::CertificateSigningRequest> kCertificateRequestF
        return request.spec().signer_name();
      }},
 };
+const Selectable<certificatesv1::ClusterTrustBundle> kTrustBundleFields[] = {
+    {"spec.signerName",
+     [](const certificatesv1::ClusterTrustBundle& b) { return b.spec().signer_name(); }},
+};
+const Selectable<certificatesv1::PodCertificateRequest> kPodCertificateRequestFields[] = {
+    {"spec.signerName",
+     [](const certificatesv1::PodCertificateRequest& r) { return r.spec().signer_name(); }},
+    {"spec.podName",
+     [](const certificatesv1::PodCertificateRequest& r) { return r.spec().pod_name(); }},
+    {"spec.nodeName",
+     [](const certificatesv1::PodCertificateRequest& r) { return r.spec().node_name(); }},
+};
 const Selectable<corev1::Service> kServiceFields[] = {
     {"spec.clusterIP", [](const corev1::Service& service) { return service.spec().cluster_ip(); }},
     {"spec.type", [](const corev1::Service& service) { return service.spec().type(); }},
@@ -129,6 +141,10 @@ void VisitKind(const Descriptor* kind, Visit visit) {
     visit(std::span(kReplicationControllerFields));
   else if (kind == certificatesv1::CertificateSigningRequest::descriptor())
     visit(std::span(kCertificateRequestFields));
+  else if (kind == certificatesv1::ClusterTrustBundle::descriptor())
+    visit(std::span(kTrustBundleFields));
+  else if (kind == certificatesv1::PodCertificateRequest::descriptor())
+    visit(std::span(kPodCertificateRequestFields));
   else if (kind == corev1::Service::descriptor())
     visit(std::span(kServiceFields));
   else if (kind == resourcev1::ResourceSlice::descriptor())

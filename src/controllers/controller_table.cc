@@ -6,6 +6,7 @@
 #include "controllers/controller.h"
 #include "controllers/ingress/ingress_status.h"
 #include "controllers/node/node_ipam.h"
+#include "controllers/pod_certificates.h"
 #include "controllers/queue/queue_controller.h"
 #include "controllers/storage/storage_controllers.h"
 
@@ -18,10 +19,13 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"horizontal-pod-autoscaler", MakeHorizontalPodAutoscaler},
       {"ingress-status-controller", MakeIngressStatusController},
       {"job-queue-controller", MakeJobQueueController},
+      {"kube-apiserver-serving-clustertrustbundle-publisher-controller",
+       MakeServingBundlePublisher},
       {"local-path-provisioner", MakeLocalPathProvisioner},
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
       {"node-ipam-controller", MakeNodeIpamController},
       {"persistentvolume-binder-controller", MakeVolumeBinder},
+      {"podcertificaterequest-cleaner-controller", MakePodCertificateRequestCleaner},
       {"service-lb-controller", MakeLoadBalancerController},
   };
   return *kRows;

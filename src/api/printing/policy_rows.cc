@@ -55,6 +55,19 @@ constexpr Column kCertificateRequest[] = {
     {"RequestedDuration", "string", "", "For how long the certificate should be valid.", 0},
     {"Condition", "string", "", "What has become of the request.", 0},
 };
+constexpr Column kTrustBundle[] = {
+    kName,
+    {"SignerName", "string", "", "The signer whose trust anchors the bundle holds.", 0},
+};
+constexpr Column kPodCertificateRequest[] = {
+    kName,
+    {"PodName", "string", "", "The pod that will mount the certificate.", 0},
+    {"ServiceAccountName", "string", "", "The ServiceAccount of the pod.", 0},
+    {"NodeName", "string", "", "The node of the pod.", 0},
+    {"SignerName", "string", "", "The signer that is to issue the certificate.", 0},
+    {"State", "string", "", "Pending, Issued, Denied or Failed.", 0},
+    {"UnverifiedUserAnnotations", "string", "", "What the pod's author passes to the signer.", 1},
+};
 constexpr Column kFlowSchema[] = {
     kName,
     {"PriorityLevel", "string", "", "Level of the requests.", 0},
@@ -240,6 +253,22 @@ Cells CertificateRequestRow(const certificatesv1::CertificateSigningRequest& req
           RequestState(request)};
 }
 
+Cells TrustBundleRow(const certificatesv1::ClusterTrustBundle& bundle, absl::Time) {
+  return {bundle.metadata().name(), OrNone(bundle.spec().signer_name())};
+}
+
+Cells PodCertificateRequestRow(const certificatesv1::PodCertificateRequest& request, absl::Time) {
+  const certificatesv1::PodCertificateRequestSpec& spec = request.spec();
+  const auto& conditions = request.status().conditions();
+  return {request.metadata().name(),
+          spec.pod_name(),
+          spec.service_account_name(),
+          spec.node_name(),
+          spec.signer_name(),
+          conditions.empty() ? "Pending" : conditions[0].type(),
+          LabelsText(spec.unverified_user_annotations())};
+}
+
 Cells FlowSchemaRow(const flowcontrolv1::FlowSchema& schema, absl::Time now) {
   const flowcontrolv1::FlowSchemaSpec& spec = schema.spec();
   std::string missing = "?";
@@ -281,6 +310,9 @@ std::span<const Table> PolicyTables() {
       MakeTable<autoscalingv2::HorizontalPodAutoscaler, AutoscalerRow>(kAutoscaler),
       MakeTable<certificatesv1::CertificateSigningRequest, CertificateRequestRow>(
           kCertificateRequest),
+      MakeTable<certificatesv1::ClusterTrustBundle, TrustBundleRow>(kTrustBundle),
+      MakeTable<certificatesv1::PodCertificateRequest, PodCertificateRequestRow>(
+          kPodCertificateRequest),
       MakeTable<flowcontrolv1::FlowSchema, FlowSchemaRow>(kFlowSchema),
       MakeTable<flowcontrolv1::PriorityLevelConfiguration, PriorityLevelRow>(kPriorityLevel),
   };

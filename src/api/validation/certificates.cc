@@ -7,6 +7,7 @@
 #include "api/same.h"
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
+#include "api/validation/pod_certificates.h"
 #include "base/signing_request.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 
@@ -58,29 +59,6 @@ void CheckLabelsOf(absl::string_view segment, NameCheck check, const Path& path,
     }
     if (!faults.empty()) return;
   }
-}
-
-void CheckSignerName(const std::string& name, const Path& path, ErrorList* errors) {
-  if (name.empty()) {
-    errors->Required(path);
-    return;
-  }
-  const std::vector<absl::string_view> parts = absl::StrSplit(name, '/');
-  if (parts.size() != 2) {
-    errors->Invalid(path, name,
-                    "must be a fully qualified domain and path of the form "
-                    "'example.com/signer-name'");
-    return;
-  }
-  if (parts[0].size() > 253) errors->TooLong(path, 253);
-  CheckLabelsOf(parts[0], CheckDns1123Label, path, errors);
-  if (parts[0].find('.') == absl::string_view::npos) {
-    errors->Invalid(path, std::string(parts[0]),
-                    "should be a domain with at least two segments separated by dots");
-  }
-  CheckLabelsOf(parts[1], CheckDns1123Subdomain, path, errors);
-  if (parts[1].size() > 317) errors->TooLong(path, 317);
-  if (name.size() > 571) errors->TooLong(path, 571);
 }
 
 void CheckUsages(const CertificateSigningRequest& request, const Path& path, ErrorList* errors) {
@@ -168,6 +146,29 @@ void CheckCertificate(const CertificateSigningRequest& now, const CertificateSig
 }
 
 }  // namespace
+
+void CheckSignerName(const std::string& name, const Path& path, ErrorList* errors) {
+  if (name.empty()) {
+    errors->Required(path);
+    return;
+  }
+  const std::vector<absl::string_view> parts = absl::StrSplit(name, '/');
+  if (parts.size() != 2) {
+    errors->Invalid(path, name,
+                    "must be a fully qualified domain and path of the form "
+                    "'example.com/signer-name'");
+    return;
+  }
+  if (parts[0].size() > 253) errors->TooLong(path, 253);
+  CheckLabelsOf(parts[0], CheckDns1123Label, path, errors);
+  if (parts[0].find('.') == absl::string_view::npos) {
+    errors->Invalid(path, std::string(parts[0]),
+                    "should be a domain with at least two segments separated by dots");
+  }
+  CheckLabelsOf(parts[1], CheckDns1123Subdomain, path, errors);
+  if (parts[1].size() > 317) errors->TooLong(path, 317);
+  if (name.size() > 571) errors->TooLong(path, 571);
+}
 
 void CheckCertificateRequest(const CertificateSigningRequest& request, ErrorList* errors) {
   const certificatesv1::CertificateSigningRequestSpec& spec = request.spec();

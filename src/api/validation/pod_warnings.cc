@@ -74,7 +74,17 @@ void LookAtProjection(const corev1::Volume& volume, Warnings* warnings) {
       files.AddAll(source.downward_api().items(), "DownwardAPI");
     } else if (source.has_service_account_token()) {
       files.Add(source.service_account_token().path(), "ServiceAccountToken");
-    } else if (!source.has_cluster_trust_bundle() && !source.has_pod_certificate()) {
+    } else if (source.has_cluster_trust_bundle()) {
+      const auto& bundle = source.cluster_trust_bundle();
+      files.Add(bundle.path(),
+                absl::StrCat("ClusterTrustBundle ",
+                             JsonOf(bundle.has_name() ? bundle.name() : bundle.signer_name())));
+    } else if (source.has_pod_certificate()) {
+      const auto& certificate = source.pod_certificate();
+      files.Add(certificate.credential_bundle_path(), "PodCertificate credential bundle");
+      files.Add(certificate.key_path(), "PodCertificate key");
+      files.Add(certificate.certificate_chain_path(), "PodCertificate chain");
+    } else {
       files.SayEmpty();
     }
   }

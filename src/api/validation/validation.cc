@@ -10,6 +10,7 @@
 #include "api/validation/addresses.h"
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
+#include "api/validation/pod_certificates.h"
 #include "k8s.io/api/autoscaling/v2/generated.pb.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
@@ -171,8 +172,19 @@ std::span<const Rules> OtherRules() {
   return kRules;
 }
 
+std::span<const Rules> PodCertificateRules() {
+  static const Rules kRules[] = {
+      MakeRules<certificatesv1::ClusterTrustBundle, CheckTrustBundle, CheckTrustBundleUpdate>(
+          CheckPathSegment),
+      MakeRules<certificatesv1::PodCertificateRequest, CheckPodCertificateRequest,
+                CheckPodCertificateRequestUpdate, CheckPodCertificateRequestStatus>(
+          CheckDns1123Subdomain),
+  };
+  return kRules;
+}
+
 const Rules* FindRules(const Descriptor* kind) {
-  for (const auto part : {CoreRules, OtherRules}) {
+  for (const auto part : {CoreRules, OtherRules, PodCertificateRules}) {
     for (const Rules& rules : part()) {
       if (rules.kind == kind) return &rules;
     }

@@ -5,6 +5,7 @@
 #include "absl/strings/str_split.h"
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
+#include "api/validation/pod_certificates.h"
 
 namespace skiff::api {
 namespace {
@@ -91,6 +92,21 @@ class Projection {
     if (source.has_service_account_token()) {
       CheckToken(source.service_account_token(), path_, at / "serviceAccountToken", errors_);
     }
+    if (source.has_cluster_trust_bundle()) {
+      const corev1::ClusterTrustBundleProjection& bundle = source.cluster_trust_bundle();
+      const Path own = at / "clusterTrustBundle";
+      CheckTrustBundleProjection(bundle, own, errors_);
+      if (bundle.path().empty()) errors_->Required(own / "path");
+      CheckFile(bundle.path(), own / "path");
+    }
+    if (source.has_pod_certificate()) {
+      const corev1::PodCertificateProjection& certificate = source.pod_certificate();
+      const Path own = at / "podCertificate";
+      CheckPodCertificateProjection(certificate, own, errors_);
+      CheckFile(certificate.credential_bundle_path(), own / "credentialBundlePath");
+      CheckFile(certificate.key_path(), own / "keyPath");
+      CheckFile(certificate.certificate_chain_path(), own / "certificateChainPath");
+    }
     const int sources = int{source.has_secret()} + int{source.has_config_map()} +
                         int{source.has_downward_api()} + int{source.has_service_account_token()} +
                         int{source.has_cluster_trust_bundle()} + int{source.has_pod_certificate()};
@@ -104,6 +120,10 @@ class Projection {
     if (name.empty()) errors_->Required(at / "name");
     CheckItems(source, at, errors_);
     for (const corev1::KeyToPath& item : source.items()) Take(item.path(), name);
+  }
+  void CheckFile(const std::string& file, const Path& at) {
+    if (!file.empty()) CheckFilePath(file, at, errors_);
+    Take(file, file);
   }
   void Take(const std::string& file, const std::string& value) {
     if (file.empty() || files_.insert(file).second) return;

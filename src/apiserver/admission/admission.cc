@@ -6,6 +6,7 @@
 #include "api/errors.h"
 #include "apiserver/admission/ingress_hosts.h"
 #include "apiserver/admission/node_restriction.h"
+#include "apiserver/admission/signer_rights.h"
 #include "base/status.h"
 
 namespace skiff::apiserver {
@@ -55,6 +56,8 @@ AdmissionPlugins DefaultAdmission(AdmissionPlugins own) {
       {"ExclusiveIngressHosts", nullptr, CheckIngressHosts},
       {"CertificateApproval", nullptr, CheckCertificateApproval, /*all_paths=*/true},
       {"CertificateSigning", nullptr, CheckCertificateSigning, /*all_paths=*/true},
+      {"PodCertificateSigning", nullptr, CheckPodCertificateSigning, /*all_paths=*/true},
+      {"ClusterTrustBundleAttest", nullptr, CheckTrustBundleAttest},
       {"CertificateSubjectRestriction", nullptr, CheckCertificateSubject},
       {"RoleGrants", nullptr, CheckRoleGrants},
   };

@@ -1,10 +1,12 @@
 // CertificateSubjectRestriction, CertificateApproval and CertificateSigning: who may become whom.
+// Also the plugins of signer_rights.h.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
 #include "api/same.h"
 #include "apiserver/admission/admission.h"
+#include "apiserver/admission/signer_rights.h"
 #include "apiserver/auth/authorizer.h"
 #include "apiserver/auth/user.h"
 #include "base/signing_request.h"
@@ -41,7 +43,8 @@ absl::Status CheckSigner(const AdmissionRequest& request, const std::string& sig
   }
   return api::Forbidden(
       *request.resource, request.name,
-      absl::StrCat("user not permitted to ", verb, " requests with signerName \"", signer, "\""));
+      absl::StrCat("user not permitted to ", verb, verb == "attest" ? " for" : " requests with",
+                   " signerName \"", signer, "\""));
 }
 
 }  // namespace
@@ -67,6 +70,35 @@ absl::Status CheckCertificateSigning(const AdmissionRequest& request, const Mess
   if (now == nullptr) return absl::OkStatus();
   const auto& old = static_cast<const CertificateRequest&>(*request.old);
   if (api::LooksSame(now->status(), old.status())) return absl::OkStatus();
+  return CheckSigner(request, old.spec().signer_name(), "sign");
+}
+
+absl::Status CheckTrustBundleAttest(const AdmissionRequest& request, const Message* object) {
+  using Bundle = certificatesv1::ClusterTrustBundle;
+  if (object == nullptr || object->GetDescriptor() != Bundle::descriptor()) return absl::OkStatus();
+  const auto& now = static_cast<const Bundle&>(*object);
+  if (now.spec().signer_name().empty()) return absl::OkStatus();
+  // Garbage collection and storage migration rewrite bundles without that right. Labels count,
+  // because projections select by them.
+  const auto* old = static_cast<const Bundle*>(request.old);
+  if (old != nullptr && api::LooksSame(now.spec(), old->spec()) &&
+      api::SameEntries(now.metadata().labels(), old->metadata().labels()) &&
+      api::SameEntries(now.metadata().annotations(), old->metadata().annotations())) {
+    return absl::OkStatus();
+  }
+  return CheckSigner(request, now.spec().signer_name(), "attest");
+}
+
+absl::Status CheckPodCertificateSigning(const AdmissionRequest& request, const Message* object) {
+  using Request = certificatesv1::PodCertificateRequest;
+  if (object == nullptr || request.subresource != "status" ||
+      object->GetDescriptor() != Request::descriptor()) {
+    return absl::OkStatus();
+  }
+  const auto& old = static_cast<const Request&>(*request.old);
+  if (api::LooksSame(static_cast<const Request&>(*object).status(), old.status())) {
+    return absl::OkStatus();
+  }
   return CheckSigner(request, old.spec().signer_name(), "sign");
 }
 

@@ -1,11 +1,13 @@
 #include "apiserver/admission/node_restriction.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "api/errors.h"
 #include "apiserver/admission/run_output_check.h"
 #include "apiserver/auth/node_identity.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
+#include "k8s.io/api/certificates/v1/generated.pb.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -52,6 +54,13 @@ class NodeWriteCheck {
     }
     if (resource == &api::ResourceOf<corev1::ServiceAccount>() && request_.subresource == "token") {
       return OfToken(static_cast<const authenticationv1::TokenRequest&>(*object));
+    }
+    if (resource == &api::ResourceOf<certificatesv1::PodCertificateRequest>()) {
+      if (request_.operation != AdmissionRequest::Operation::kCreate) {
+        return "can only create PodCertificateRequests";
+      }
+      return OfPodCertificate(
+          static_cast<const certificatesv1::PodCertificateRequest&>(*object).spec());
     }
     return "";
   }
@@ -126,6 +135,56 @@ class NodeWriteCheck {
     const api::ObjectPtr pod =
         request_.find(api::ResourceOf<corev1::Pod>(), request_.name_space, bound.name());
     return RunsPod(pod) ? "" : "can only request tokens for its own pods";
+  }
+
+  // Signers rely on these fields to identify the workload.
+  std::string OfPodCertificate(const certificatesv1::PodCertificateRequestSpec& spec) const {
+    const auto has_uid = [](const api::ObjectPtr& object, const std::string& uid) {
+      return object != nullptr && object->meta().uid() == uid;
+    };
+    if (spec.node_name() != node_.name ||
+        !has_uid(request_.find(api::ResourceOf<corev1::Node>(), "", node_.name), spec.node_uid())) {
+      return "can only request certificates with its own node name and UID";
+    }
+    const api::ObjectPtr pod =
+        request_.find(api::ResourceOf<corev1::Pod>(), request_.name_space, spec.pod_name());
+    if (!RunsPod(pod) || !has_uid(pod, spec.pod_uid())) {
+      return "can only request certificates for its own pods, by name and UID";
+    }
+    if (pod->meta().annotations().contains("kubernetes.io/config.mirror")) {
+      return "cannot request certificates for mirror pods";
+    }
+    const corev1::PodSpec& pod_spec = pod->As<corev1::Pod>().spec();
+    const api::ObjectPtr account =
+        request_.find(api::ResourceOf<corev1::ServiceAccount>(), request_.name_space,
+                      pod_spec.service_account_name());
+    if (spec.service_account_name() != pod_spec.service_account_name() ||
+        !has_uid(account, spec.service_account_uid())) {
+      return "can only request certificates with the name and UID of the pod's service account";
+    }
+    return MayUseSigner(pod_spec, spec.signer_name())
+               ? ""
+               : "can only request certificates from the signers in the pod's volumes";
+  }
+
+  bool MayUseSigner(const corev1::PodSpec& pod, const std::string& signer) const {
+    for (const corev1::Volume& volume : pod.volumes()) {
+      for (const corev1::VolumeProjection& source : volume.volume_source().projected().sources()) {
+        if (source.has_pod_certificate() && source.pod_certificate().signer_name() == signer) {
+          return true;
+        }
+      }
+    }
+    const std::string resource = absl::StrReplaceAll(signer, {{"/", ":"}});
+    Attributes asked;
+    asked.user = &request_.user;
+    asked.verb = "request-serviceaccounts-podcertificate-signer";
+    asked.group = request_.resource->group;
+    asked.version = request_.resource->version;
+    asked.resource = resource;
+    asked.name_space = request_.name_space;
+    asked.name = pod.service_account_name();
+    return request_.authorizer.Authorize(asked).allowed();
   }
 
   const AdmissionRequest& request_;

@@ -9,6 +9,7 @@
 #include "api/selector.h"
 #include "apiserver/auth/node_identity.h"
 #include "client/run_protocol.h"
+#include "k8s.io/api/certificates/v1/generated.pb.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -31,6 +32,8 @@ constexpr NodeRule kNodeRules[] = {
     {"", "namespaces", "get list watch"},
     {"", "events", "create update patch"},
     {"events.k8s.io", "events", "create update patch"},
+    {"certificates.k8s.io", "clustertrustbundles", "get list watch"},
+    {"certificates.k8s.io", "podcertificaterequests", "create"},
     {"discovery.k8s.io", "endpointslices", "get list watch"},
     {"networking.k8s.io", "ingressclasses", "get list watch"},
     {"networking.k8s.io", "ingresses", "get list watch"},
@@ -161,6 +164,10 @@ class NodeRelations {
              (asked.verb == "create" ||
               (asked.name == node_ && IsVerbAmong(asked.verb, "get update patch delete")));
     }
+    if (asked.group == "certificates.k8s.io" && resource == "podcertificaterequests") {
+      return IsVerbAmong(asked.verb, "get list watch") &&
+             ReadsOwn<certificatesv1::PodCertificateRequest>(asked);
+    }
     if (!asked.group.empty()) return false;
     if (resource == "serviceaccounts/token") {
       return asked.verb == "create" && Uses(PodUsesAccount, asked.name_space, asked.name);
@@ -170,7 +177,7 @@ class NodeRelations {
       return Uses(PodHasAnnotation, asked.name_space, client::kRunOutputsAnnotation);
     }
     if (!IsVerbAmong(asked.verb, "get list watch")) return false;
-    if (resource == "pods") return ReadsOwnPods(asked);
+    if (resource == "pods") return ReadsOwn<corev1::Pod>(asked);
     if (resource == "secrets") {
       // Lists and watches are narrowed by RestrictSecretsOfNode.
       return Uses(PodUsesSecret, asked.name_space, asked.name) ||
@@ -210,14 +217,15 @@ class NodeRelations {
     return Uses(PodUsesClaim, claim.namespace_(), claim.name());
   }
 
-  bool ReadsOwnPods(const Attributes& asked) const {
+  // For kinds that have a spec.nodeName.
+  template <typename T>
+  bool ReadsOwn(const Attributes& asked) const {
     if (asked.verb == "get") {
-      const api::ObjectPtr pod =
-          state_.Get(store::Key(api::ResourceOf<corev1::Pod>(), asked.name_space, asked.name));
-      return pod != nullptr && pod->As<corev1::Pod>().spec().node_name() == node_;
+      const api::ObjectPtr object =
+          state_.Get(store::Key(api::ResourceOf<T>(), asked.name_space, asked.name));
+      return object != nullptr && object->As<T>().spec().node_name() == node_;
     }
-    const auto selector =
-        api::FieldSelector::Parse(api::ResourceOf<corev1::Pod>(), asked.field_selector);
+    const auto selector = api::FieldSelector::Parse(api::ResourceOf<T>(), asked.field_selector);
     return selector.ok() && selector->Exact("spec.nodeName") == absl::string_view(node_);
   }
 

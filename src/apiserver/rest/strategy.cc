@@ -11,6 +11,7 @@
 #include "api/same.h"
 #include "api/schema.h"
 #include "api/time.h"
+#include "api/validation/pod_certificates.h"
 #include "api/validation/validation.h"
 #include "apiserver/admission/policy.h"
 #include "apiserver/admission/webhook.h"
@@ -284,6 +285,7 @@ std::vector<api::FieldError> CheckStatus(const Env& env, const Message& now, con
     AppendErrors(env.custom->Check(now, &old, true, env.warns ? env.warnings : nullptr), &errors);
   }
   AppendErrors(CheckAdmissionPolicyStatus(now), &errors);
+  AppendErrors(api::ValidateIssueTime(now, old, env.now), &errors);
   return errors;
 }
 
@@ -396,6 +398,7 @@ bool KeepsMetaOnStatus(const Message& object) {
   static const Descriptor* const kKinds[] = {
       admissionregistrationv1::ValidatingAdmissionPolicy::descriptor(),
       apiregistrationv1::APIService::descriptor(),
+      certificatesv1::PodCertificateRequest::descriptor(),
       flowcontrolv1::FlowSchema::descriptor(),
       flowcontrolv1::PriorityLevelConfiguration::descriptor(),
       networkingv1::ServiceCIDR::descriptor(),

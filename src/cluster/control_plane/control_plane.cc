@@ -161,7 +161,8 @@ void ControlPlane::StartLoops() {
       },
       controllers::ControllerSettings{
           .network = options_.network,
-          .query_metrics = std::bind_front(apiserver::QueryMetricsApi, server_.get())});
+          .query_metrics = std::bind_front(apiserver::QueryMetricsApi, server_.get()),
+          .authority_pem = options_.tokens->authority_pem()});
   scheduler_ = std::make_unique<scheduler::Scheduler>(
       server_.get(), scheduler_loop_.get(),
       /*record=*/nullptr, Logger(sink_, "scheduler"), metrics_, options_.scheduling);
