@@ -85,8 +85,8 @@ std::vector<std::filesystem::path> DirectoryEntries(const std::filesystem::path&
 }
 
 // Returns the ids of the images whose layers may be mounted. They are read from the container
-// records of the nodes beside the store (nodes/NODE/linux/POD/CONTAINER/image), so that another
-// process, or Skiff being down, makes no difference.
+// records of the nodes beside the store (nodes/NODE/linux/POD/CONTAINER/image and
+// volume-images), so that another process, or Skiff being down, makes no difference.
 std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
   std::set<std::string> ids;
   for (const auto& node : DirectoryEntries(store_dir.parent_path() / "nodes")) {
@@ -95,6 +95,10 @@ std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
         if (!PathExists(container / "upper")) continue;
         const std::string record = ReadFileContents(container / "image").value_or("");
         if (!record.empty()) ids.insert(record.substr(0, record.find('\n')));
+        const std::string volumes = ReadFileContents(container / "volume-images").value_or("");
+        for (const absl::string_view id : absl::StrSplit(volumes, '\n', absl::SkipEmpty())) {
+          ids.emplace(id);
+        }
       }
     }
   }

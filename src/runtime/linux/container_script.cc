@@ -17,6 +17,7 @@
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
+#include "runtime/linux/image_mounts.h"
 #include "runtime/linux/input_steps.h"
 #include "runtime/linux/mount_points.h"
 #include "runtime/linux/mounts.h"
@@ -201,20 +202,23 @@ absl::Status OpenPodInputs(const PodSpec& pod, const ContainerSpec& container,
 
 // The steps that mount the container's file system and make it the root.
 absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
-                     const ContainerPlace& place, const Image& image, Pids pids,
-                     const std::vector<PlannedMount>& mounts, const Script& after_pivot,
+                     const ContainerPlace& place, const ImageStore& images, const Image& image,
+                     Pids pids, std::vector<PlannedMount> mounts, const Script& after_pivot,
                      Script* script) {
   script->Step({"slave"});
   for (const PlannedMount& each : mounts) {
     if (!Rootless() || each.mount.volume.empty()) continue;
     SKIFF_RETURN_IF_ERROR(AddRecordedMountFlags(each.mount.source, script));
   }
+  std::set<std::string> mapped_layers;
+  std::set<std::string>* const id_mapped = pod.user_namespace ? &mapped_layers : nullptr;
+  SKIFF_RETURN_IF_ERROR(AddImageMounts(images, place.dir, id_mapped, &mounts, script));
   OpenMountSources(mounts, script);
   if (pod.user_namespace) MapMountSources(mounts, script);
   if (Rootless()) OpenRootlessKernelMounts(container, pids, mounts.size(), script);
   SKIFF_RETURN_IF_ERROR(MakeUpperDirectory(place.dir));
   SKIFF_RETURN_IF_ERROR(AddOverlay(image, MountPointLayer(place.mount_points_dir, mounts),
-                                   place.dir, pod.user_namespace, script));
+                                   place.dir, id_mapped, script));
   script->Step({"pivot", place.dir}).Append(after_pivot.bytes());
   FillImageVolumes(mounts, script);
   if (Rootless()) {
@@ -233,7 +237,9 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
   for (const auto& [name, value] : pod.sysctls) {
     if (!pod.user_namespace) script->Step({"write", SysctlFile(name), value});
   }
-  const bool unmasked = container.privileged || (container.unmasked_proc && pod.user_namespace);
+  // Without root, every pod is in a user namespace.
+  const bool unmasked =
+      container.privileged || (container.unmasked_proc && (pod.user_namespace || Rootless()));
   if (!unmasked) MaskKernelPaths(script);
   AttachMounts(mounts, script);
   return absl::OkStatus();
@@ -329,7 +335,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   }
   Script inputs;
   SKIFF_RETURN_IF_ERROR(PlaceImageInputs(container, place, cwd, user, &inputs));
-  SKIFF_RETURN_IF_ERROR(AddRoot(pod, container, place, image, launch.pids, mounts,
+  SKIFF_RETURN_IF_ERROR(AddRoot(pod, container, place, images, image, launch.pids, mounts,
                                 pod.user_namespace ? Script() : inputs,
                                 pod.user_namespace ? &launch.root_script : &script));
   // In a user namespace, the container's own process writes them, with the pod's IDs.

@@ -116,7 +116,7 @@ void MapMountSources(const std::vector<PlannedMount>& mounts, Script* script) {
     if (mounts[i].kind == PlannedMount::Kind::kPodShm) {
       // It is never on disk, and a tmpfs cannot be ID-mapped before Linux 6.3.
       script->Step({"own-tree", absl::StrCat(i)});
-    } else if (!mount.source.empty()) {
+    } else if (!mount.source.empty() && mount.image.empty()) {  // An image's layers are mapped.
       const std::string name =
           mount.volume.empty() ? "the mount" : absl::StrCat("volume \"", mount.volume, "\"");
       script->Step({"idmap-tree", absl::StrCat(i), absl::StrCat(name, " at ", mount.target)});
