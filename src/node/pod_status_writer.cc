@@ -2,6 +2,7 @@
 
 #include <google/protobuf/util/message_differencer.h>
 
+#include "api/containers.h"
 #include "api/same.h"
 #include "node/pod_status.h"
 #include "node/run_files.h"
@@ -10,6 +11,71 @@ namespace skiff::node {
 namespace {
 
 constexpr absl::Duration kLongestStatusDelay = absl::Milliseconds(500);
+constexpr absl::Duration kLongestReplacementDelay = absl::Seconds(2);
+
+// Returns whether the container was stopped for a new image and is about to start with it, while
+// the API still shows it running.
+bool AwaitsReplacement(const PodRecord& pod, const corev1::Container& container) {
+  const std::string& name = container.name();
+  const runtime::ContainerState* state = FindContainer(pod.state, name);
+  if (state == nullptr || state->phase != runtime::ContainerPhase::kExited ||
+      state->image.empty() || state->image == container.image()) {
+    return false;
+  }
+  const auto stopped = pod.memory.resize.ended.find(name);
+  const auto* reported = api::FindContainerStatus(pod.object->As<corev1::Pod>(), name);
+  return stopped != pod.memory.resize.ended.end() && stopped->second == state->attempt &&
+         !pod.memory.failures.contains(name) && reported != nullptr &&
+         reported->state().has_running();
+}
+
+// Returns whether `status` is to be withheld because containers await their replacement, and notes
+// their exits. `write` is called when the delay is over. The kubelet of Kubernetes stops and starts
+// such a container within one sync, so its clients do not see the pod become unready in between.
+bool DelaysForReplacement(const NodeContext& node, PodRecord& pod, const corev1::PodStatus& status,
+                          std::function<void()> write) {
+  if (!node.running || pod.object->meta().has_deletion_timestamp()) return false;
+  const bool is_first = pod.reporting.replaced.empty();
+  const auto& containers = pod.object->As<corev1::Pod>().spec().containers();
+  bool any = false;
+  for (int i = 0; i < containers.size(); ++i) {
+    if (!AwaitsReplacement(pod, containers[i])) continue;
+    pod.reporting.replaced[containers[i].name()] = status.container_statuses(i);
+    any = true;
+  }
+  if (!any) return false;
+  const absl::Duration now = node.loop->clock().Monotonic();
+  if (!is_first) return now < pod.reporting.replaced_until;
+  pod.reporting.replaced_until = now + kLongestReplacementDelay;
+  node.loop->PostAfter(
+      kLongestReplacementDelay,
+      [&node, alive = node.alive, uid = pod.object->meta().uid(), write = std::move(write)] {
+        const PodRecordPtr slow = *alive && node.running ? node.Find(uid) : nullptr;
+        if (slow == nullptr || slow->removed || slow->reporting.replaced.empty()) return;
+        slow->reporting.replaced_until = absl::ZeroDuration();
+        write();
+      });
+  return true;
+}
+
+// The runtime forgets an exit when the next attempt starts, so `lastState` comes from the previous
+// status. This supplies the exits that were never written there.
+corev1::PodStatus MakeStatusAfterReplacements(PodRecord& pod, const StatusInputs& inputs) {
+  const auto& typed = pod.object->As<corev1::Pod>();
+  std::erase_if(pod.reporting.replaced, [&](const auto& entry) {
+    const auto* reported = api::FindContainerStatus(typed, entry.first);
+    return reported == nullptr || !reported->state().has_running() ||
+           reported->container_id() != entry.second.container_id();
+  });
+  if (pod.reporting.replaced.empty()) return MakeStatus(typed, inputs);
+  corev1::Pod with_exits = typed;
+  for (corev1::ContainerStatus& status :
+       *with_exits.mutable_status()->mutable_container_statuses()) {
+    const auto exit = pod.reporting.replaced.find(status.name());
+    if (exit != pod.reporting.replaced.end()) status = exit->second;
+  }
+  return MakeStatus(with_exits, inputs);
+}
 
 }  // namespace
 
@@ -53,7 +119,8 @@ void PodStatusWriter::Write(const std::string& uid) {
   inputs.host_ip = node_.options.host_ip;
   inputs.now = node_.loop->clock().Now();
   inputs.start_time = pod->reporting.start_time;
-  corev1::PodStatus status = MakeStatus(typed, inputs);
+  corev1::PodStatus status = MakeStatusAfterReplacements(*pod, inputs);
+  if (DelaysForReplacement(node_, *pod, status, [this, uid] { Write(uid); })) return;
   if (status.phase() != "Pending") RecordPodStart(*pod);
   // Fields that are set to nothing are no news: the API does not keep them.
   if (api::LooksSame(status, typed.status()) ||
