@@ -14,6 +14,7 @@
 #include "node/device_assignment.h"
 #include "node/handlers.h"
 #include "node/image_settings.h"
+#include "node/image_volumes.h"
 #include "node/node.h"
 #include "node/pod_env.h"
 #include "node/pod_token.h"
@@ -22,6 +23,7 @@
 #include "node/storage_references.h"
 #include "node/volumes.h"
 #include "runtime/file_tree.h"
+#include "runtime/image/image_puller.h"
 
 namespace skiff::node {
 namespace {
@@ -395,7 +397,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   places.service_env = std::move(services);
   RunAction(
       uid,
-      [runtime, object, plan, places, references, uid, options = &options_,
+      [runtime, object, plan, places, references, uid, options = &options_, puller = PullerOf(*now),
        check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
@@ -410,6 +412,9 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         auto spec = MakeContainerSpec(typed, *container, plan.attempt, places, references);
         if (!spec.ok() && IsMountFailure(spec.status())) return spec.status();
         if (!spec.ok()) return absl::InvalidArgumentError(spec.status().message());
+        if (puller != nullptr) {
+          SKIFF_RETURN_IF_ERROR(ResolveImageVolumes(*puller->store(), places.volumes_dir, &*spec));
+        }
         SKIFF_RETURN_IF_ERROR(ApplyImageSettings(*options, *runtime, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(
             AssignDevices(options->devices, places.volumes_dir, typed, *container, &*spec));
@@ -478,11 +483,13 @@ void Node::OnStartFailure(const std::string& uid, const PodPlan& plan, const abs
   const bool again = before != pod->memory.failures.end() && !before->second.terminal;
   if (again) failure.count = before->second.count + 1;
   const ContainerPtr container = FindSpec(pod->object->As<corev1::Pod>(), plan.container);
+  const RequiredImage image = ImageOfError(status, *container);
+  failure.image = image.reference;
   if (IsMountFailure(status)) {
     Say(*pod, "Warning", "FailedMount", failure.message);  // Its containers are still being made.
-  } else if (absl::IsNotFound(status) && container->image_pull_policy() == "Never") {
+  } else if (absl::IsNotFound(status) && image.pull_policy == "Never") {
     failure.reason = "ErrImageNeverPull";
-    failure.message = absl::StrCat("Container image \"", container->image(),
+    failure.message = absl::StrCat("Container image \"", failure.image,
                                    "\" is not present with pull policy of Never; load it with: "
                                    "skiff image load FILE");
     Say(*pod, "Warning", failure.reason, failure.message, plan.container);
@@ -491,17 +498,17 @@ void Node::OnStartFailure(const std::string& uid, const PodPlan& plan, const abs
     failure.reason = "ErrImagePull";
     absl::StrAppend(&failure.message, "; or load it with: skiff image load FILE");
     Say(*pod, "Warning", "Failed",
-        absl::StrCat("Failed to pull image \"", container->image(), "\": ", failure.message),
+        absl::StrCat("Failed to pull image \"", failure.image, "\": ", failure.message),
         plan.container);
     if (again) {
-      Say(*pod, "Normal", "BackOff",
-          absl::StrCat("Back-off pulling image \"", container->image(), "\""), plan.container);
+      Say(*pod, "Normal", "BackOff", absl::StrCat("Back-off pulling image \"", failure.image, "\""),
+          plan.container);
     }
     Say(*pod, "Warning", "Failed", again ? "Error: ImagePullBackOff" : "Error: ErrImagePull",
         plan.container);
   } else if (absl::StartsWith(failure.message, "couldn't parse image name")) {
     failure.reason = "InvalidImageName";
-    failure.message = absl::StrCat("Failed to apply default image tag \"", container->image(),
+    failure.message = absl::StrCat("Failed to apply default image tag \"", failure.image,
                                    "\": ", failure.message);
     Say(*pod, "Warning", "InspectFailed", failure.message, plan.container);
     Say(*pod, "Warning", "Failed", "Error: InvalidImageName", plan.container);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "node/container_export.h"
+#include "node/image_volumes.h"
 #include "node/node.h"
 #include "node/registries_file.h"
 #include "node/run_pod.h"
@@ -19,12 +20,12 @@ constexpr absl::Duration kImageCollectionInterval = absl::Minutes(1);
 constexpr absl::Duration kPullProgressInterval = absl::Seconds(10);
 constexpr size_t kMostReportedProblems = 5;
 
-// Returns OK if the container may start from the store, kNotFound if the registry must be asked.
-absl::Status CheckStoredImage(const runtime::ImageStore& store, const corev1::Container& container,
+// Returns OK if the pod may use the image from the store, kNotFound if the registry must be asked.
+absl::Status CheckStoredImage(const runtime::ImageStore& store, const RequiredImage& required,
                               const std::vector<runtime::RegistryCredential>& credentials) {
-  SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, store.Find(container.image()));
+  SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, store.Find(required.reference));
   if (!image.pulled) return absl::OkStatus();  // An image from a file is used under every policy.
-  if (container.image_pull_policy() == "Always" || !runtime::MayUseImage(image, credentials)) {
+  if (required.pull_policy == "Always" || !runtime::MayUseImage(image, credentials)) {
     return absl::NotFoundError("the registry must be asked");
   }
   store.MarkUsed(image.id);
@@ -62,12 +63,41 @@ absl::StatusOr<std::string> PullForPod(runtime::ImagePuller* puller, runtime::Pu
                       " including waiting). Image size: ", image->size_bytes, " bytes.");
 }
 
+// Receives the reason and message of a Normal event.
+using PullEvents = std::function<void(const std::string& reason, const std::string& message)>;
+
+// Pulls the image, if its policy asks for that and allows it.
+absl::Status EnsureImage(runtime::ImagePuller* puller, const RequiredImage& image,
+                         const std::vector<runtime::RegistryCredential>& credentials,
+                         http::Cancellation* cancellation, const Clock& clock,
+                         const PullEvents& record) {
+  const absl::Status stored = CheckStoredImage(*puller->store(), image, credentials);
+  if (stored.ok()) return stored;
+  runtime::PullRequest request;
+  request.image = image.reference;
+  request.credentials = credentials;
+  request.cluster_only = image.pull_policy == "Never";
+  if (request.cluster_only) {
+    // An image that was loaded on a server counts as present on every node.
+    if (!absl::IsNotFound(stored) || !puller->Pull(request, cancellation).ok()) return stored;
+    return CheckStoredImage(*puller->store(), image, credentials);
+  }
+  record("Pulling", absl::StrCat("Pulling image \"", image.reference, "\""));
+  SKIFF_ASSIGN_OR_RETURN(const std::string pulled, PullForPod(puller, request, cancellation, clock,
+                                                              [&](const std::string& progress) {
+                                                                record("PullProgress", progress);
+                                                              }));
+  record("Pulled", pulled);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
+// The pulls for one container: of its own image, and of its image volumes.
 struct ImagePull {
-  std::string image;
+  std::string image;  // The container's own.
   bool done = false;
-  bool asked_registry = false;
+  bool asked_registry = false;  // About `image`.
   // Is shared with the pull's thread, which may outlive this.
   std::shared_ptr<http::Cancellation> cancellation = std::make_shared<http::Cancellation>();
 
@@ -93,8 +123,15 @@ bool Node::WaitsForImage(Pod& pod, const PodPlan& plan) {
 std::function<absl::Status(const corev1::Container&)> Node::ImageCheck(
     const Pod& pod, const std::string& container) const {
   runtime::ImagePuller* const puller = pod.pulls.contains(container) ? nullptr : PullerOf(pod);
-  return [puller](const corev1::Container& spec) {
-    return puller == nullptr ? absl::OkStatus() : CheckStoredImage(*puller->store(), spec, {});
+  return [puller, object = pod.object,
+          volumes_dir = VolumesDir(pod.object->meta().uid())](const corev1::Container& spec) {
+    if (puller == nullptr) return absl::OkStatus();
+    for (const RequiredImage& image : RequiredImages(object->As<corev1::Pod>(), spec)) {
+      if (!ResolvedImageOf(*puller->store(), volumes_dir, image.volume).empty()) continue;
+      const absl::Status stored = CheckStoredImage(*puller->store(), image, {});
+      if (!stored.ok()) return AboutImage(stored, image);
+    }
+    return absl::OkStatus();
   };
 }
 
@@ -150,49 +187,43 @@ void Node::RunPull(const std::string& uid, const PodPlan& plan,
       if (now != nullptr && now->object != nullptr) task(*now, *current);
     });
   };
-  PullCredentials found;
-  if (const auto name = ParseReference(pull->image); name.ok()) {
-    found = CredentialsFor(*name, secrets);
+  const auto& typed = pod->object->As<corev1::Pod>();
+  const std::vector<RequiredImage> images = RequiredImages(typed, *FindSpec(typed, plan.container));
+  std::map<std::string, PullCredentials> found;  // By reference.
+  for (const RequiredImage& image : images) {
+    const auto name = ParseReference(image.reference);
+    found[image.reference] = name.ok() ? CredentialsFor(*name, secrets) : PullCredentials();
   }
-  if (!found.problems.empty()) {
-    Say(*pod, "Warning", "FailedToRetrieveImagePullSecret",
-        MalformedSecretsMessage(found.problems));
+  if (const auto& problems = found[images.front().reference].problems; !problems.empty()) {
+    Say(*pod, "Warning", "FailedToRetrieveImagePullSecret", MalformedSecretsMessage(problems));
   }
-  hooks_pool_.Run([this, on_loop, uid, plan, found, puller = PullerOf(*pod),
-                   container = *FindSpec(pod->object->As<corev1::Pod>(), plan.container),
-                   cancellation = pull->cancellation, clock = &loop_->clock()] {
-    runtime::PullRequest request;
-    request.image = container.image();
-    request.credentials = found.credentials;
-    absl::Status status = CheckStoredImage(*puller->store(), container, request.credentials);
-    std::string pulled;
-    request.cluster_only = container.image_pull_policy() == "Never";
-    if (request.cluster_only && absl::IsNotFound(status)) {
-      // An image that was loaded on a server counts as present on every node.
-      if (puller->Pull(request, cancellation.get()).ok()) {
-        status = CheckStoredImage(*puller->store(), container, request.credentials);
-      }
-    } else if (!status.ok() && !request.cluster_only) {
-      on_loop([this, plan](Pod& now, ImagePull& current) {
-        current.asked_registry = true;
-        Say(now, "Normal", "Pulling", "Pulling image \"" + current.image + "\"", plan.container);
-      });
-      const auto result =
-          PullForPod(puller, request, cancellation.get(), *clock, [&](const std::string& progress) {
-            on_loop([this, plan, progress](Pod& now, ImagePull&) {
-              Say(now, "Normal", "PullProgress", progress, plan.container);
-            });
-          });
-      status = result.status();
-      pulled = result.value_or("");
+  hooks_pool_.Run([this, on_loop, uid, plan, images, found, puller = PullerOf(*pod),
+                   volumes_dir = VolumesDir(uid), cancellation = pull->cancellation,
+                   clock = &loop_->clock()] {
+    absl::Status status;
+    for (const RequiredImage& image : images) {
+      if (!ResolvedImageOf(*puller->store(), volumes_dir, image.volume).empty()) continue;
+      const auto record = [&](const std::string& reason, const std::string& message) {
+        on_loop([this, plan, reason, message, own = image.volume.empty()](Pod& now,
+                                                                          ImagePull& current) {
+          current.asked_registry = current.asked_registry || own;
+          Say(now, "Normal", reason, message, plan.container);
+        });
+      };
+      status = AboutImage(EnsureImage(puller, image, found.at(image.reference).credentials,
+                                      cancellation.get(), *clock, record),
+                          image);
+      if (!status.ok()) break;
     }
-    on_loop([this, uid, plan, status, pulled](Pod& now, ImagePull& current) {
+    on_loop([this, uid, plan, status](Pod& now, ImagePull& current) {
       current.done = true;
       now.memory.image_unavailable = IsPermanentPullError(status);
-      if (!pulled.empty()) Say(now, "Normal", "Pulled", pulled, plan.container);
       if (!status.ok()) {
         now.pulls.erase(plan.container);
-        OnStartFailure(uid, plan, absl::NotFoundError(status.message()));
+        const ContainerPtr container = FindSpec(now.object->As<corev1::Pod>(), plan.container);
+        OnStartFailure(
+            uid, plan,
+            AboutImage(absl::NotFoundError(status.message()), ImageOfError(status, *container)));
       }
       Sync(uid);
     });

@@ -67,8 +67,8 @@ bool HoldsApiObjects(const corev1::Volume& volume) {
 
 bool IsReadOnly(const corev1::Volume& volume) {
   const corev1::VolumeSource& source = volume.volume_source();
-  return HoldsApiObjects(volume) || source.persistent_volume_claim().read_only() ||
-         source.nfs().read_only();
+  return HoldsApiObjects(volume) || source.has_image() ||
+         source.persistent_volume_claim().read_only() || source.nfs().read_only();
 }
 
 absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& container,
@@ -76,8 +76,12 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
                        runtime::ContainerSpec* out) {
   SKIFF_ASSIGN_OR_RETURN(const auto volumes, MakeVolumes(pod, places, references));
   std::set<std::string> read_only;
+  std::map<std::string, std::string> images;
   for (const corev1::Volume& volume : pod.spec().volumes()) {
     if (IsReadOnly(volume)) read_only.insert(volume.name());
+    if (volume.volume_source().has_image()) {
+      images[volume.name()] = volume.volume_source().image().reference();
+    }
   }
   for (const corev1::VolumeMount& mount : container.volume_mounts()) {
     const auto source = volumes.find(mount.name());
@@ -94,7 +98,10 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
     to.propagate_from_host = mount.mount_propagation() == "HostToContainer";
     const std::string sub_path =
         mount.sub_path_expr().empty() ? mount.sub_path() : Expand(mount.sub_path_expr(), out->env);
-    if (!sub_path.empty() && !places.volumes_dir.empty()) {
+    if (const auto image = images.find(mount.name()); image != images.end()) {
+      to.image = image->second;
+      to.image_path = sub_path;
+    } else if (!sub_path.empty() && !places.volumes_dir.empty()) {
       to.source = absl::StrCat(StagingDir(places.volumes_dir), "/", container.name(), ".",
                                out->mounts.size());
       SKIFF_RETURN_IF_ERROR(StageSubPath(source->second, sub_path, to.source));
@@ -203,9 +210,6 @@ void CheckContainer(const corev1::Container& container, const std::string& path,
   }
   if (security.has_se_linux_options()) {
     out->push_back(Unsupported(path + ".securityContext.seLinuxOptions", "it is left out"));
-  }
-  if (security.proc_mount() == "Unmasked" && Rootless()) {
-    out->push_back(Unsupported(path + ".securityContext.procMount: Unmasked", "/proc is masked"));
   }
   if (security.app_armor_profile().type() == "Localhost") {
     out->push_back(

@@ -77,9 +77,10 @@ void FillWaiting(const corev1::Pod& pod, const corev1::Container& container,
   if (failure != inputs.memory->failures.end() && !failure->second.terminal &&
       !failure->second.reason.empty()) {
     const StartFailure& last = failure->second;
+    const std::string& image = last.image.empty() ? container.image() : last.image;
     const bool backs_off = last.reason == "ErrImagePull" && last.count > 1;
     waiting->set_reason(backs_off ? "ImagePullBackOff" : last.reason);
-    waiting->set_message(backs_off ? absl::StrCat("Back-off pulling image \"", container.image(),
+    waiting->set_message(backs_off ? absl::StrCat("Back-off pulling image \"", image,
                                                   "\": ErrImagePull: ", last.message)
                                    : last.message);
     return;
@@ -342,7 +343,12 @@ void SetConditions(const corev1::Pod& pod, const StatusInputs& inputs,
                           : out->phase() == "Succeeded" ? "PodCompleted"
                                                         : "ContainersNotReady";
   const std::string message = over ? "" : Named("containers with unready status", unready);
-  const bool sandbox = inputs.state && inputs.state->alive && !over;
+  const auto& failures = inputs.memory->failures;
+  const bool lacks_volume = std::any_of(failures.begin(), failures.end(), [](const auto& entry) {
+    return entry.second.reason.empty();
+  });
+  const bool sandbox = inputs.state && inputs.state->alive && !over &&
+                       (!lacks_volume || !inputs.state->containers.empty());
   const bool ready = unready.empty() && !over && incomplete.empty();
   SetCondition(pod, "PodReadyToStartContainers", sandbox, "", "", inputs.now, out);
   // Once its own work has begun, what a sidecar does later undoes nothing.

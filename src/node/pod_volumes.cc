@@ -1,47 +1,66 @@
 #include "node/pod_volumes.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "k8s.io/api/certificates/v1/generated.pb.h"
+#include "node/pod_certificates.h"
 #include "node/pod_token.h"
 #include "node/storage_references.h"
 #include "node/volumes.h"
 
 namespace skiff::node {
+namespace {
+
+const api::ResourceInfo& ResourceOfReference(const std::string& name) {
+  if (name == kTrustBundlesReference) return api::ResourceOf<certificatesv1::ClusterTrustBundle>();
+  return absl::StartsWith(name, "configmaps/") ? api::ResourceOf<corev1::ConfigMap>()
+                                               : api::ResourceOf<corev1::Secret>();
+}
+
+bool IsCertificateReference(const std::string& name) {
+  return name == kTrustBundlesReference || IsPodCertificateReference(name);
+}
+
+}  // namespace
 
 void PodVolumes::Follow(const std::string& uid, const PodRecord& pod) {
   if (pod.runtime == nullptr || !pod.runtime->RunsProcesses()) return;
-  const std::string& name_space = pod.object->meta().namespace_();
   for (const std::string& name : VolumeReferencesOf(pod.object->As<corev1::Pod>().spec())) {
-    if (IsTokenReference(name) || IsStorageReference(name)) continue;
-    const bool config = absl::StartsWith(name, "configmaps/");
-    Followed& followed = followed_[absl::StrCat(name_space, "/", name)];
+    if (IsTokenReference(name) || IsStorageReference(name) || IsPodCertificateReference(name)) {
+      continue;
+    }
+    client::WatchOptions options;
+    if (name != kTrustBundlesReference) {
+      options.name_space = pod.object->meta().namespace_();
+      options.field_selector = absl::StrCat("metadata.name=", name.substr(name.find('/') + 1));
+    }
+    const std::string key = absl::StrCat(options.name_space, "/", name);
+    Followed& followed = followed_[key];
     followed.pods.insert(uid);
     if (followed.informer != nullptr) continue;
-    client::WatchOptions options;
-    options.name_space = name_space;
-    options.field_selector = absl::StrCat("metadata.name=", name.substr(name.find('/') + 1));
-    followed.informer = std::make_unique<client::Informer>(
-        node_.client, node_.loop,
-        config ? api::ResourceOf<corev1::ConfigMap>() : api::ResourceOf<corev1::Secret>(), options);
-    followed.informer->AddHandler([this, key = absl::StrCat(name_space, "/", name)](
-                                      const api::ObjectPtr& before, const api::ObjectPtr& now) {
-      const auto it = followed_.find(key);
-      if (it == followed_.end() || !it->second.informer->synced()) return;
-      // The first sync can come after a volume was made, if the watch had to wait for a quorum.
-      const bool synced_now = before == nullptr && now == nullptr;
-      const std::set<std::string> pods = it->second.pods;
-      for (const std::string& each : pods) {
-        const PodRecordPtr pod = node_.Find(each);
-        if (pod == nullptr || (synced_now && !pod->state.has_value())) continue;
-        pod->stale_volumes = true;
-        node_.workers.Sync(each);
-      }
-    });
+    followed.informer = std::make_unique<client::Informer>(node_.client, node_.loop,
+                                                           ResourceOfReference(name), options);
+    followed.informer->AddHandler(
+        [this, key](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+          const auto it = followed_.find(key);
+          if (it == followed_.end() || !it->second.informer->synced()) return;
+          // The first sync can come after a volume was made, if the watch had to wait for a quorum.
+          const bool synced_now = before == nullptr && now == nullptr;
+          const std::set<std::string> pods = it->second.pods;
+          for (const std::string& each : pods) {
+            const PodRecordPtr pod = node_.Find(each);
+            if (pod == nullptr || (synced_now && !pod->state.has_value())) continue;
+            pod->stale_volumes = true;
+            node_.workers.Sync(each);
+          }
+        });
     followed.informer->Start();
   }
 }
 
 void PodVolumes::Unfollow(const std::string& uid) {
+  if (certificates_ != nullptr) certificates_->Forget(uid);
   for (auto it = followed_.begin(); it != followed_.end();) {
     it->second.pods.erase(uid);
     it = it->second.pods.empty() ? followed_.erase(it) : std::next(it);
@@ -81,10 +100,29 @@ void PodVolumes::FetchReferences(const api::ObjectPtr& pod, std::vector<std::str
                    });
       continue;
     }
-    const bool config = absl::StartsWith(name, "configmaps/");
-    node_.client->Get(
-        config ? api::ResourceOf<corev1::ConfigMap>() : api::ResourceOf<corev1::Secret>(),
-        pod->meta().namespace_(), name.substr(name.find('/') + 1), node_.loop, found);
+    if (IsPodCertificateReference(name)) {
+      const PodRecordPtr known = node_.Find(pod->meta().uid());
+      if (!node_.running || known == nullptr || !known->runtime->RunsProcesses()) {
+        found(api::ObjectPtr());
+        continue;
+      }
+      if (certificates_ == nullptr) certificates_ = std::make_shared<PodCertificates>(node_, pool_);
+      found(WrapCredential(certificates_->Get(pod, name)));
+      continue;
+    }
+    if (name == kTrustBundlesReference) {
+      node_.client->List(ResourceOfReference(name), {}, node_.loop,
+                         [gather, found](const absl::StatusOr<client::ListResult>& bundles) {
+                           if (!bundles.ok()) return found(bundles.status());
+                           for (const api::ObjectPtr& bundle : bundles->items) {
+                             gather->found[kTrustBundlesReference + bundle->meta().name()] = bundle;
+                           }
+                           found(api::ObjectPtr());
+                         });
+      continue;
+    }
+    node_.client->Get(ResourceOfReference(name), pod->meta().namespace_(),
+                      name.substr(name.find('/') + 1), node_.loop, found);
   }
 }
 
@@ -93,49 +131,59 @@ void PodVolumes::Refresh(const std::string& uid) {
   const PodRecordPtr pod = node_.Find(uid);
   pod->stale_volumes = false;
   pod->busy = true;
-  FetchReferences(
-      pod->object,
-      VolumeReferencesOf(
-          MountableSpec(pod->object->As<corev1::Pod>(), node_.workers.PlacesOf(uid, *pod))),
-      [this, alive = node_.alive, uid](const absl::StatusOr<References>& references) {
-        const PodRecordPtr now = *alive ? node_.Find(uid) : nullptr;
-        if (now == nullptr || !node_.running) return;
-        if (!references.ok()) {
-          now->stale_volumes = true;
-          return node_.workers.Postpone(uid, references.status());
-        }
-        if (now->object == nullptr) {
-          now->busy = false;
-          return node_.workers.Sync(uid);
-        }
-        node_.workers.RunAction(
-            uid,
-            [object = now->object, places = node_.workers.PlacesOf(uid, *now),
-             references = *references] {
-              return UpdateVolumes(object->As<corev1::Pod>(), places, references);
-            },
-            [this, uid](const absl::Status& status) {
-              if (status.ok()) return;
-              node_.RecordEvent(*node_.Find(uid), "Warning", "FailedMount",
-                                absl::StrCat("volumes stay as they were: ", status.message()));
-              if (!awaiting_retry_.insert(uid).second) return;
-              node_.loop->PostAfter(kRefreshRetry, [this, alive = node_.alive, uid] {
-                if (!*alive) return;
-                awaiting_retry_.erase(uid);
-                const PodRecordPtr again = node_.Find(uid);
-                if (again == nullptr) return;
-                again->stale_volumes = true;
-                node_.workers.Sync(uid);
-              });
-            });
-      });
+  const std::vector<std::string> names = VolumeReferencesOf(
+      MountableSpec(pod->object->As<corev1::Pod>(), node_.workers.PlacesOf(uid, *pod)));
+  // A container that waits for a certificate starts as soon as there is one, without a back-off.
+  if (absl::c_any_of(names, IsCertificateReference)) {
+    for (auto& [container, failure] : pod->memory.failures) {
+      if (failure.reason.empty()) failure.at = absl::InfinitePast();
+    }
+  }
+  FetchReferences(pod->object, names,
+                  [this, alive = node_.alive, uid](const absl::StatusOr<References>& references) {
+                    const PodRecordPtr now = *alive ? node_.Find(uid) : nullptr;
+                    if (now == nullptr || !node_.running) return;
+                    if (!references.ok()) {
+                      now->stale_volumes = true;
+                      return node_.workers.Postpone(uid, references.status());
+                    }
+                    if (now->object == nullptr) {
+                      now->busy = false;
+                      return node_.workers.Sync(uid);
+                    }
+                    node_.workers.RunAction(
+                        uid,
+                        [object = now->object, places = node_.workers.PlacesOf(uid, *now),
+                         references = *references] {
+                          return UpdateVolumes(object->As<corev1::Pod>(), places, references);
+                        },
+                        [this, uid](const absl::Status& status) {
+                          if (status.ok()) return;
+                          node_.RecordEvent(
+                              *node_.Find(uid), "Warning", "FailedMount",
+                              absl::StrCat("volumes stay as they were: ", status.message()));
+                          if (!awaiting_retry_.insert(uid).second) return;
+                          node_.loop->PostAfter(kRefreshRetry, [this, alive = node_.alive, uid] {
+                            if (!*alive) return;
+                            awaiting_retry_.erase(uid);
+                            const PodRecordPtr again = node_.Find(uid);
+                            if (again == nullptr) return;
+                            again->stale_volumes = true;
+                            node_.workers.Sync(uid);
+                          });
+                        });
+                  });
 }
 
-void PodVolumes::Forget(const std::string& uid) { tokens_.Forget(uid); }
+void PodVolumes::Forget(const std::string& uid) {
+  tokens_.Forget(uid);
+  if (certificates_ != nullptr) certificates_->Forget(uid);
+}
 
 void PodVolumes::Stop() {
   followed_.clear();
   tokens_.Stop();
+  certificates_.reset();
 }
 
 }  // namespace skiff::node

@@ -36,9 +36,10 @@ std::optional<Refusal> RunFailure(const corev1::Pod& pod,
       failure != memory.failures.end()) {
     const std::string& reason = failure->second.reason;
     if (memory.image_unavailable || reason == "InvalidImageName" || reason == "ErrImageNeverPull") {
+      const std::string& image = failure->second.image;
       return Refusal{client::kRunImageReason,
-                     absl::StrCat("the image \"", container.image(), "\" is unavailable: ", reason,
-                                  ": ", failure->second.message)};
+                     absl::StrCat("the image \"", image.empty() ? container.image() : image,
+                                  "\" is unavailable: ", reason, ": ", failure->second.message)};
     }
   }
   // The runtime's times decide, so that the result is the same after a restart of the kubelet.

@@ -21,6 +21,7 @@
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
+#include "node/certificate_files.h"
 #include "node/mounts.h"
 #include "node/pod_disk.h"
 #include "node/pod_token.h"
@@ -114,6 +115,12 @@ std::optional<uid_t> UserOfAll(const corev1::PodSpec& spec) {
 }
 
 // Only those who need it can read it, if it is known who they are.
+VolumeFile CredentialFile(const Context& in, std::string content, mode_t mode) {
+  const std::optional<uid_t> user =
+      Rootless() && in.places.on_host ? std::nullopt : UserOfAll(in.pod.spec());
+  return {std::move(content), user || GroupOf(in.pod) ? 0600 : mode, user};
+}
+
 absl::Status AddToken(const Context& in, const corev1::ServiceAccountTokenProjection& source,
                       mode_t mode, VolumeFiles* out) {
   if (in.places.volumes_dir.empty()) return absl::OkStatus();
@@ -122,15 +129,27 @@ absl::Status AddToken(const Context& in, const corev1::ServiceAccountTokenProjec
     return absl::NotFoundError(absl::StrCat("the API gave no token for the service account \"",
                                             in.pod.spec().service_account_name(), "\""));
   }
-  const std::optional<uid_t> user =
-      Rootless() && in.places.on_host ? std::nullopt : UserOfAll(in.pod.spec());
   const auto& request = found->second->As<authenticationv1::TokenRequest>();
-  (*out)[source.path()] = {request.status().token(), user || GroupOf(in.pod) ? 0600 : mode, user};
+  (*out)[source.path()] = CredentialFile(in, request.status().token(), mode);
   return absl::OkStatus();
 }
 
-absl::Status AddProjection(const Context& in, const corev1::VolumeProjection& source, mode_t mode,
+absl::Status AddPodCertificate(const Context& in, const corev1::PodCertificateProjection& source,
+                               const std::string& reference, mode_t mode, VolumeFiles* out) {
+  if (in.places.volumes_dir.empty()) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(const PodCredential credential, CredentialFor(reference, in.references));
+  const auto add = [&](const std::string& path, const std::string& content) {
+    if (!path.empty()) (*out)[path] = CredentialFile(in, content, mode);
+  };
+  add(source.credential_bundle_path(), credential.key_pem + credential.chain_pem);
+  add(source.key_path(), credential.key_pem);
+  add(source.certificate_chain_path(), credential.chain_pem);
+  return absl::OkStatus();
+}
+
+absl::Status AddProjection(const Context& in, const corev1::Volume& volume, int index, mode_t mode,
                            VolumeFiles* out) {
+  const corev1::VolumeProjection& source = volume.volume_source().projected().sources(index);
   if (source.has_config_map()) {
     return AddEntries(in, "configmaps", source.config_map().local_object_reference().name(),
                       source.config_map(), mode, out);
@@ -143,11 +162,16 @@ absl::Status AddProjection(const Context& in, const corev1::VolumeProjection& so
   if (source.has_service_account_token()) {
     return AddToken(in, source.service_account_token(), mode, out);
   }
-  const char* name = source.has_cluster_trust_bundle() ? "clusterTrustBundle" : "podCertificate";
-  return absl::InvalidArgumentError(
-      absl::StrCat("a projected ", name,
-                   " is not supported by this node: use configMap, secret, downwardAPI or "
-                   "serviceAccountToken"));
+  if (source.has_pod_certificate()) {
+    return AddPodCertificate(in, source.pod_certificate(),
+                             PodCertificateReference(volume.name(), index), mode, out);
+  }
+  if (source.has_cluster_trust_bundle()) {
+    SKIFF_ASSIGN_OR_RETURN(std::string anchors,
+                           TrustAnchorsFor(source.cluster_trust_bundle(), in.references));
+    (*out)[source.cluster_trust_bundle().path()] = CredentialFile(in, std::move(anchors), mode);
+  }
+  return absl::OkStatus();
 }
 
 // The files of a volume that follows objects; nothing if it is another kind of volume.
@@ -170,8 +194,8 @@ absl::StatusOr<std::optional<VolumeFiles>> FilesOf(const Context& in,
     SKIFF_RETURN_IF_ERROR(
         AddFields(in, source.downward_api(), mode_of(source.downward_api()), &out));
   } else if (source.has_projected()) {
-    for (const corev1::VolumeProjection& part : source.projected().sources()) {
-      SKIFF_RETURN_IF_ERROR(AddProjection(in, part, mode_of(source.projected()), &out));
+    for (int i = 0; i < source.projected().sources_size(); ++i) {
+      SKIFF_RETURN_IF_ERROR(AddProjection(in, volume, i, mode_of(source.projected()), &out));
     }
   } else {
     return std::optional<VolumeFiles>();
@@ -255,6 +279,11 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
   }
   SKIFF_ASSIGN_OR_RETURN(const TmpfsOptions tmpfs,
                          TmpfsOptionsOf(in.pod, volume.name(), in.places.on_host));
+  if (source.has_image()) {
+    if (!in.places.on_host) return dir;  // The runtime mounts the image itself.
+    return absl::InvalidArgumentError(
+        "pods of runtimeClassName process cannot mount an image: use runtimeClassName linux");
+  }
   if (source.has_host_path()) {
     SKIFF_RETURN_IF_ERROR(CheckHostPath(source.host_path()));
     return source.host_path().path();
@@ -272,7 +301,7 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
   if (!files) {
     return absl::InvalidArgumentError(
         "this node does not support its source: use emptyDir, hostPath, configMap, secret, "
-        "downwardAPI, projected, persistentVolumeClaim, ephemeral or nfs");
+        "downwardAPI, projected, image, persistentVolumeClaim, ephemeral or nfs");
   }
   SKIFF_RETURN_IF_ERROR(
       runtime::AsFileOwner([&] { return PublishFiles(dir, *files, GroupOf(in.pod)); }));
@@ -449,7 +478,10 @@ std::vector<std::string> VolumeReferencesOf(const corev1::PodSpec& spec) {
     if (IsStorageVolume(volume)) out.insert(StorageReference(volume));
     if (source.has_config_map()) config(source.config_map());
     if (source.has_secret()) out.insert("secrets/" + source.secret().secret_name());
-    for (const corev1::VolumeProjection& part : source.projected().sources()) {
+    for (int i = 0; i < source.projected().sources_size(); ++i) {
+      const corev1::VolumeProjection& part = source.projected().sources(i);
+      if (part.has_cluster_trust_bundle()) out.insert(kTrustBundlesReference);
+      if (part.has_pod_certificate()) out.insert(PodCertificateReference(volume.name(), i));
       if (part.has_config_map()) config(part.config_map());
       if (part.has_service_account_token()) {
         out.insert(TokenReference(part.service_account_token()));

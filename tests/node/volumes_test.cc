@@ -200,13 +200,12 @@ TEST_CASE("ATokenIsAskedForAndRenewedInTime") {
 
 TEST_CASE("WhatCannotBeMadeSaysWhatCan") {
   Table trust(R"({"name":"v","projected":{"sources":[{"clusterTrustBundle":{"path":"t"}}]}})");
-  CHECK(trust.Make().message() ==
-        Failure("a projected clusterTrustBundle is not supported by this node: use configMap, "
-                "secret, downwardAPI or serviceAccountToken"));
+  CHECK(trust.Make().message() == Failure("the ClusterTrustBundles could not be read"));
   Table git(R"({"name":"v","gitRepo":{"repository":"a"}})");
-  CHECK(git.Make().message() == Failure("this node does not support its source: use emptyDir, "
-                                        "hostPath, configMap, secret, downwardAPI, projected, "
-                                        "persistentVolumeClaim, ephemeral or nfs"));
+  CHECK(git.Make().message() ==
+        Failure("this node does not support its source: use emptyDir, "
+                "hostPath, configMap, secret, downwardAPI, projected, image, "
+                "persistentVolumeClaim, ephemeral or nfs"));
   Table huge(R"({"name":"v","emptyDir":{"medium":"HugePages"}})");
   CHECK_FALSE(huge.Make().ok());
 }

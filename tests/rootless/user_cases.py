@@ -162,6 +162,22 @@ class Containers(Case):
             echo out >/dev/stdout; mkdir -p /left/over; chmod 0 /left
             """).split(), ["0", "look", "1", "kept", "new", "out"])
 
+    def test_image_volumes(self):
+        self.open()
+        mounts = {"volumeMounts": [{"name": "v", "mountPath": "/v"},
+                                   {"name": "v", "mountPath": "/s", "subPath": "sealed/secret"}]}
+        self.assertEqual(self.output(
+            "reads", "cat /s; ls /v/replaced; test ! -e /v/gone; touch /v/a 2>&- || echo read-only",
+            mounts, volumes=[{"name": "v", "image": {"reference": IMAGE}}]).split(),
+            ["kept", "new", "read-only"])
+
+    def test_proc_can_be_unmasked(self):
+        self.open()
+        for kind, expected in ("Default", "masked"), ("Unmasked", "open"):
+            self.assertEqual(self.output(
+                kind.lower(), "grep -q ' /proc/interrupts ' /proc/mounts && echo masked || echo open",
+                {"securityContext": {"procMount": kind}}, hostUsers=False).strip(), expected)
+
     def test_volumes(self):
         cluster = self.open()
         cluster.apply("""
