@@ -197,14 +197,6 @@ void DropSwitchedOff(corev1::PodSpec* spec) {
       if (!lifecycle->has_post_start() && !lifecycle->has_pre_stop()) container.clear_lifecycle();
     }
   }
-  for (corev1::Volume& volume : *spec->mutable_volumes()) {
-    if (!volume.volume_source().has_projected()) continue;
-    for (corev1::VolumeProjection& source :
-         *volume.mutable_volume_source()->mutable_projected()->mutable_sources()) {
-      source.clear_cluster_trust_bundle();
-      source.clear_pod_certificate();
-    }
-  }
 }
 
 }  // namespace

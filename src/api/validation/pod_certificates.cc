@@ -187,7 +187,7 @@ void CheckLeafTimes(const PodCertificateRequest& request, const X509Summary& lea
       errors->Required(path / field, "must be present and consistent with the issued certificate");
     } else if (ToAbsl(given) != encoded) {
       errors->Invalid(
-          path / field, FormatTime(ToAbsl(given)),
+          path / field, api::FormatTime(ToAbsl(given)),
           absl::StrCat("must be set to the ", name, " time encoded in the leaf certificate"));
     }
   };
@@ -209,10 +209,10 @@ void CheckLeafTimes(const PodCertificateRequest& request, const X509Summary& lea
     errors->Required(path / "beginRefreshAt",
                      "must be present and in the range [notbefore+10min, notafter-10min]");
   } else if (refresh < leaf.not_before + kRefreshMargin) {
-    errors->Invalid(path / "beginRefreshAt", FormatTime(refresh),
+    errors->Invalid(path / "beginRefreshAt", api::FormatTime(refresh),
                     "must be at least 10 minutes after status.notBefore");
   } else if (refresh > leaf.not_after - kRefreshMargin) {
-    errors->Invalid(path / "beginRefreshAt", FormatTime(refresh),
+    errors->Invalid(path / "beginRefreshAt", api::FormatTime(refresh),
                     "must be at least 10 minutes before status.notAfter");
   }
 }
@@ -313,7 +313,7 @@ std::vector<FieldError> ValidateIssueTime(const google::protobuf::Message& now,
     return {};
   }
   ErrorList errors;
-  errors.Invalid(Path("status.notBefore"), FormatTime(begins),
+  errors.Invalid(Path("status.notBefore"), api::FormatTime(begins),
                  "must be set to within 5 minutes of kube-apiserver's current time");
   return std::move(errors).Take();
 }
