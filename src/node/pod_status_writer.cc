@@ -2,6 +2,7 @@
 
 #include <google/protobuf/util/message_differencer.h>
 
+#include "absl/algorithm/container.h"
 #include "api/containers.h"
 #include "api/same.h"
 #include "node/pod_status.h"
@@ -108,9 +109,13 @@ void PodStatusWriter::DeleteObject(const std::string& uid) {
 
 void PodStatusWriter::Write(const std::string& uid) {
   const PodRecordPtr pod = node_.Find(uid);
-  if (pod->reporting.writing || pod->object == nullptr || pod->gone) return;
-  if (AwaitsRunOutputs(*pod)) return;
+  if (pod->object == nullptr || pod->gone || AwaitsRunOutputs(*pod)) return;
   const auto& typed = pod->object->As<corev1::Pod>();
+  // The next container does not wait for a write in flight, so an exit must be noted now.
+  const auto is_replaced = [&pod](const auto& container) {
+    return AwaitsReplacement(*pod, container);
+  };
+  if (pod->reporting.writing && absl::c_none_of(typed.spec().containers(), is_replaced)) return;
   StatusInputs inputs;
   inputs.state = pod->state;
   inputs.memory = &pod->memory;
@@ -121,6 +126,7 @@ void PodStatusWriter::Write(const std::string& uid) {
   inputs.start_time = pod->reporting.start_time;
   corev1::PodStatus status = MakeStatusAfterReplacements(*pod, inputs);
   if (DelaysForReplacement(node_, *pod, status, [this, uid] { Write(uid); })) return;
+  if (pod->reporting.writing) return;
   if (status.phase() != "Pending") RecordPodStart(*pod);
   // Fields that are set to nothing are no news: the API does not keep them.
   if (api::LooksSame(status, typed.status()) ||
