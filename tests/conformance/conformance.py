@@ -32,7 +32,10 @@ ETCD_URL = "http://127.0.0.1:2379"
 BUILD = """
 export CGO_ENABLED=0
 go mod tidy
-go test -vet=off -c -o e2e.test .
+# Specs choose their Pod Security fixtures by the version that is linked in.
+minor=$(go list -m -f '{{.Version}}' k8s.io/kubernetes | cut -d. -f2)
+version=k8s.io/component-base/version
+go test -vet=off -c -o e2e.test -ldflags "-X $version.gitMajor=1 -X $version.gitMinor=$minor" .
 go build -o bin/ github.com/onsi/ginkgo/v2/ginkgo k8s.io/kubernetes/test/images/agnhost \
   k8s.io/kubernetes/test/images/nonewprivs k8s.io/sample-apiserver
 go list -m -f '{{.Dir}}' k8s.io/kubernetes > source
