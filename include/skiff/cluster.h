@@ -101,6 +101,8 @@ struct ClusterOptions {
   // endpointslice-controller, endpointslice-mirroring-controller, ephemeral-volume-controller,
   // event-ttl, garbage-collector, horizontal-pod-autoscaler, ingress-status-controller,
   // job-controller, job-queue-controller,
+  // kube-apiserver-serving-clustertrustbundle-publisher-controller,
+  // podcertificaterequest-cleaner-controller,
   // local-path-provisioner, local-path-reclaim-controller, namespace-controller,
   // node-controller, node-ipam-controller, persistentvolume-binder-controller,
   // persistentvolume-protection-controller, persistentvolumeclaim-protection-controller,
