@@ -91,7 +91,7 @@ def read(name: str) -> Page:
 def everything() -> list[Page]:
     paths = [*ROOT.glob("*.md")]
     for folder in FOLDERS:
-        paths += (ROOT / folder).rglob("*.md")
+        paths += (p for p in (ROOT / folder).rglob("*.md") if "node_modules" not in p.parts)
     return [read(str(path.relative_to(ROOT))) for path in sorted(paths)]
 
 

@@ -5,6 +5,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCES = {".cc", ".h", ".c"}
+GENERATED = {"__pycache__", "node_modules"}
 SKIPPED = 77  # CTest's SKIP_RETURN_CODE
 
 
@@ -12,7 +13,7 @@ def files(*folders, suffixes=SOURCES):
     """Yields the files with one of the suffixes below the folders: sorted paths from the root."""
     for folder in folders:
         for path in sorted((ROOT / folder).rglob("*")):
-            if path.suffix in suffixes and path.is_file() and "__pycache__" not in path.parts:
+            if path.suffix in suffixes and path.is_file() and GENERATED.isdisjoint(path.parts):
                 yield path.relative_to(ROOT)
 
 
