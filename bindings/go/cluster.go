@@ -34,7 +34,7 @@ const processTimeout = time.Minute
 type Options struct {
 	// Binary is the skiff program. The default is $SKIFF_BINARY, or else skiff on $PATH.
 	Binary string
-	// Manifests are files, such as CustomResourceDefinitions, that are applied at the start.
+	// Manifests are files or directories, such as those of CRDs, that are applied at the start.
 	Manifests []string
 	// Nodes is the number of simulated nodes. Zero means one, and a negative number means none.
 	Nodes int

@@ -90,7 +90,7 @@ func (c *Cluster) Save(ctx context.Context, name string) error {
 	return c.post(ctx, "/save", object{"name": name})
 }
 
-// Restore returns to a saved state. Open watches expire, so informers list again.
+// Restore returns to a saved state. Revisions go back, so restart a controller that has a cache.
 func (c *Cluster) Restore(ctx context.Context, name string) error {
 	return c.post(ctx, "/restore", object{"name": name})
 }

@@ -69,7 +69,7 @@ export class Cluster {
     await this.request("POST", "/save", { name });
   }
 
-  /** Returns to a saved state. Open watches expire, so informers list again. */
+  /** Returns to a saved state. Revisions go back, so restart a controller that has a cache. */
   async restore(name = "default"): Promise<void> {
     await this.request("POST", "/restore", { name });
   }

@@ -11,7 +11,7 @@ const PROCESS_TIMEOUT_MS = 60_000;
 export interface ClusterOptions {
   /** The skiff program. The default is $SKIFF_BINARY, or else skiff on $PATH. */
   binary?: string;
-  /** Files, such as CustomResourceDefinitions, that are applied at the start. */
+  /** Files or directories, such as those of CRDs, that are applied at the start. */
   manifests?: string[];
   /** The number of simulated nodes. The default is 1. */
   nodes?: number;
