@@ -15,3 +15,8 @@ except ImportError as error:
     def skiff_cluster():
         """Fails, and says why there is none."""
         pytest.fail(f"there is no skiff: {_WHY}")
+
+    @pytest.fixture
+    def skiff_explore():
+        """Fails, and says why the package could not be imported."""
+        pytest.fail(f"there is no skiff: {_WHY}")

@@ -18,16 +18,22 @@ module, or a conftest.py, overrides `skiff_options` (arguments of skiff.Cluster)
 
 The seed is SKIFF_SEED of the environment, or a new one each time; the report of a failed test says
 which. Found by itself where the package is installed; else: pytest -p skiff.pytest_plugin
+
+`skiff_explore` runs a scenario once for each point at which a fault can hit a controller.
 """
 from __future__ import annotations
 
 import os
 import random
+import shlex
+import sys
+import warnings
 from typing import Any, Callable, Dict, Iterator
 
 import pytest
 
 from .cluster import Cluster
+from .exploration import Exploration, explore
 
 _seeds: Dict[str, int] = {}  # By module.
 
@@ -72,6 +78,62 @@ def skiff_cluster(skiff_shared_cluster: Any) -> Cluster:
     cluster, saved = skiff_shared_cluster
     cluster.restore(saved)
     return cluster
+
+
+def _replay_command(request: Any, seed: int | None) -> str:
+    config = request.config
+    words = [sys.executable, "-m", "pytest"]
+    if __name__ in config.option.plugins:
+        words += ["-p", __name__]
+    words.append(config.cwd_relative_nodeid(request.node.nodeid))
+    seed_variable = "" if seed is None else f"SKIFF_SEED={seed} "
+    return f"SKIFF_REPLAY={{}} {seed_variable}{shlex.join(words)}"
+
+
+def _progress(config: Any) -> Callable[[str], None]:
+    """Returns a function that prints a line to the terminal with -v, or else to the captured
+    standard error."""
+    terminal = config.pluginmanager.get_plugin("terminalreporter")
+    capture = config.pluginmanager.get_plugin("capturemanager")
+
+    def show(line: str) -> None:
+        if terminal is None or capture is None or config.option.verbose <= 0:
+            print(line, file=sys.stderr, flush=True)
+            return
+        with capture.global_and_fixture_disabled():
+            terminal.write_line(line)
+            terminal.flush()
+
+    return show
+
+
+@pytest.fixture
+def skiff_explore(request: Any, skiff_options: Dict[str, Any],
+                  skiff_prepare: Callable[[Cluster], Any]) -> Callable[..., Exploration]:
+    """Returns skiff.exploration.explore, set up with skiff_options and skiff_prepare. A finding
+    fails the test. SKIFF_REPLAY in the environment selects one fault point."""
+
+    def run(scenario: Callable[[Cluster], Any], **arguments: Any) -> Exploration:
+        def guarded(cluster: Cluster) -> None:
+            try:
+                scenario(cluster)
+            except pytest.fail.Exception as failure:  # It is not an Exception.
+                raise AssertionError(str(failure)) from failure
+
+        options = {**skiff_options, **arguments.pop("options", {})}
+        if options.setdefault("clock", "real" if "program" in arguments else "virtual") != "real":
+            options.setdefault("seed", _seed())
+        defaults = {"prepare": skiff_prepare, "progress": _progress(request.config),
+                    "replay": os.environ.get("SKIFF_REPLAY", ""),
+                    "replay_command": _replay_command(request, options.get("seed"))}
+        result = explore(guarded, options=options, **{**defaults, **arguments})
+        if not result.passed:
+            pytest.fail(result.report, pytrace=False)
+        if not (result.complete and result.outcomes):
+            warnings.warn(f"the exploration is incomplete: {result.summary}", stacklevel=2)
+        return result
+
+    return run
 
 
 @pytest.hookimpl(hookwrapper=True)
