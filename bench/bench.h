@@ -38,6 +38,8 @@ absl::StatusOr<Result> QueuedJobs(const Options& options);
 absl::StatusOr<Result> WorkerHeap(const Options& options);
 absl::StatusOr<Result> Boot();
 absl::StatusOr<Result> EnvtestStart(const Options& options);
+absl::StatusOr<Result> GoCluster(const Options& options);
+absl::StatusOr<Result> ExploredRuns(const Options& options);
 absl::StatusOr<Result> JobLatency();
 absl::StatusOr<Result> SandboxStart(const Options& options);
 absl::StatusOr<Result> SandboxExec(const Options& options);

@@ -29,6 +29,8 @@ constexpr Bench kBenches[] = {
     {"worker-heap", "a worker's memory over 20,000 pods", &WorkerHeap},
     {"boot", "a cluster opened, ready, closed", &Always<&Boot>},
     {"envtest-start", "envtest's control plane started, beside kube-apiserver", &EnvtestStart},
+    {"go-cluster", "a Go test with a cluster of its own, beside envtest", &GoCluster},
+    {"explore", "explored runs a second, for a controller with ten writes", &ExploredRuns},
     {"sandbox-start", "a sandbox until its first command has ended, beside podman", &SandboxStart},
     {"sandbox-exec", "a command in a sandbox, beside crun exec", &SandboxExec},
     {"sandbox-files", "256 MiB into a sandbox and out again, beside cp", &SandboxFiles},
