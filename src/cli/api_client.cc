@@ -97,11 +97,12 @@ absl::StatusOr<ApiClient::Reply> ApiClient::Send(http::ClientRequest request,
                                                  http::BodyStream stream) {
   absl::StatusOr<http::ClientResponse> response = http_->Do(std::move(request), std::move(stream));
   if (!response.ok()) {
-    return Annotate(response.status(),
-                    socket_.empty()
-                        ? absl::StrCat("the server ", server_, " cannot be reached")
-                        : absl::StrCat("no member answers at ", socket_,
-                                       ": is `skiff server` running with this --data-dir?"));
+    return Annotate(
+        response.status(),
+        socket_.empty()
+            ? absl::StrCat("the server ", server_, " cannot be reached")
+            : absl::StrCat("no member answers at ", socket_,
+                           ": is `skiff server` or `skiff dev` running with this --data-dir?"));
   }
   for (const auto& [name, value] : response->headers) {
     if (absl::EqualsIgnoreCase(name, "Warning") && warnings_.insert(value).second) {

@@ -288,8 +288,9 @@ void AddMembers(CLI::App& app, Arguments& args) {
 void AddSnapshots(CLI::App& app, Arguments& args) {
   CLI::App* snapshot = app.add_subcommand("snapshot", "All objects in one file");
   snapshot->require_subcommand(1);
-  CLI::App* save = snapshot->add_subcommand("save", "Save what a member has");
-  save->add_option("--data-dir", args.data_dir, "Of the member that is asked")->required();
+  CLI::App* save = snapshot->add_subcommand("save", "Save the objects of a cluster");
+  save->add_option("--data-dir", args.data_dir,
+                   "The cluster's directory; default: the running one's");
   save->add_option("file", args.file, "Where to; replaced if it is there")->required();
   save->add_flag("--offline", args.offline, "No process has the directory open");
   AddKeyFile(save, &args.server.cluster);

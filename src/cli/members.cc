@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "cli/api_client.h"
 #include "cli/commands.h"
+#include "cli/running_cluster.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cli {
@@ -98,13 +99,15 @@ absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, 
   const std::string path = std::filesystem::absolute(file).string();
   SnapshotInfo saved;
   if (offline) {
+    if (data_dir.empty()) return absl::InvalidArgumentError("--offline needs --data-dir");
     SKIFF_ASSIGN_OR_RETURN(
         saved,
         Cluster::SaveOfflineWith({.data_dir = data_dir, .encryption_key_file = key_file}, path));
   } else {
+    SKIFF_ASSIGN_OR_RETURN(const std::string running, FindRunningDataDir(data_dir));
     SKIFF_ASSIGN_OR_RETURN(
         const JsonValue answer,
-        Ask(data_dir, "POST", "/snapshot", absl::StrCat("{\"path\":", Quoted(path), "}")));
+        Ask(running, "POST", "/snapshot", absl::StrCat("{\"path\":", Quoted(path), "}")));
     saved = {Number(answer, "revision"), Number(answer, "objects"), Number(answer, "bytes")};
   }
   std::cout << "saved " << saved.objects << " objects at revision " << saved.revision << " to "

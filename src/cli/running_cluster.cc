@@ -170,6 +170,15 @@ absl::StatusOr<client::RestConfig> FindCluster(client::KubeconfigOptions options
   return config;
 }
 
+absl::StatusOr<std::string> FindRunningDataDir(const std::string& given) {
+  if (!given.empty()) return given;
+  SKIFF_ASSIGN_OR_RETURN(const std::optional<RunningCluster> running,
+                         SelectRunningCluster("--data-dir"));
+  if (running) return running->data_dir;
+  return absl::FailedPreconditionError(
+      "no cluster of this user is running: start one, or name its directory with --data-dir");
+}
+
 absl::StatusOr<std::string> FindDataDir(const std::string& given) {
   if (!given.empty()) return given;
   if (std::string named = Variable("SKIFF_DATA_DIR"); !named.empty()) return named;

@@ -42,6 +42,9 @@ class RunningClusterRecord {
 // kFailedPrecondition: several run, and neither ~/.kube/skiff nor ~/.kube/config selects one.
 absl::StatusOr<client::RestConfig> FindCluster(client::KubeconfigOptions options);
 
+// `given`, or the directory of the running cluster. kFailedPrecondition: none runs, or several.
+absl::StatusOr<std::string> FindRunningDataDir(const std::string& given);
+
 // `given`, or $SKIFF_DATA_DIR, or the directory of the running cluster, or /var/lib/skiff.
 absl::StatusOr<std::string> FindDataDir(const std::string& given);
 

@@ -254,10 +254,16 @@ absl::Status LocalCluster::Administer() {
   if (identity_) SKIFF_RETURN_IF_ERROR(BeginLife(&*identity_, home_->path()));
   members_ = std::make_unique<cluster::Members>(identity_, &control_plane_->store(),
                                                 &loops_->clock(), keys_);
-  if (!identity_) return absl::OkStatus();
+  // Besides members, `skiff dev` and other clusters with a listener serve `skiff snapshot save`.
+  if (!identity_ && (options_.listen.empty() || overrides_.bare)) return absl::OkStatus();
   admin_loop_ = std::make_unique<UvExecutor>("skiff-admin");
   admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get());
-  return admin_->Listen(data_dir_);  // The user may have chosen a link to keep the path short.
+  // The user may have chosen a link to keep the path short.
+  absl::Status listening = admin_->Listen(data_dir_);
+  if (identity_ || listening.ok()) return listening;
+  Logger(sink_, "cluster")
+      .Warning("`skiff snapshot save` cannot reach this cluster: %s", listening.message());
+  return absl::OkStatus();
 }
 
 absl::Status LocalCluster::StartNodes(LocalNodesOptions nodes) {

@@ -1,5 +1,7 @@
 #include "cluster/membership/admin.h"
 
+#include <unistd.h>
+
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -77,10 +79,15 @@ Admin::Admin(Members* members, UvExecutor* loop)
                 Handle(std::move(exchange));
               }) {}
 
-Admin::~Admin() { server_.Close(); }
+Admin::~Admin() {
+  server_.Close();
+  if (!socket_.empty()) unlink(socket_.c_str());
+}
 
 absl::Status Admin::Listen(const std::string& dir) {
-  return server_.Listen("unix:" + AdminSocket(dir)).status();
+  SKIFF_RETURN_IF_ERROR(server_.Listen("unix:" + AdminSocket(dir)).status());
+  socket_ = AdminSocket(dir);
+  return absl::OkStatus();
 }
 
 void Admin::Handle(std::shared_ptr<apiserver::http::Exchange> exchange) {

@@ -39,6 +39,7 @@ class Admin {
   Members* const members_;
   UvExecutor* const loop_;
   apiserver::http::HttpServer server_;
+  std::string socket_;  // Empty until Listen has succeeded.
   ThreadPool worker_{1};
 };
 
