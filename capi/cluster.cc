@@ -234,6 +234,16 @@ skiff_code skiff_cluster_as(skiff_cluster* cluster, const char* user, const char
   });
 }
 
+skiff_code skiff_cluster_impersonate(skiff_cluster* cluster, const char* user, const char* groups,
+                                     skiff_cluster** acting, skiff_error** error) {
+  const skiff_code code = skiff_cluster_as(cluster, user, groups, acting, error);
+  // The ObjectClient that LocalCluster::As returns is a whole Cluster.
+  if (code == SKIFF_OK) {
+    (*acting)->cluster.reset(static_cast<skiff::Cluster*>((*acting)->acting.release()));
+  }
+  return code;
+}
+
 const char* skiff_cluster_url(const skiff_cluster* cluster) {
   return cluster == nullptr ? "" : cluster->url.c_str();
 }

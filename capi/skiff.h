@@ -287,6 +287,14 @@ SKIFF_API skiff_code skiff_cluster_stop_pods(skiff_cluster* cluster, int64_t tim
 SKIFF_API skiff_code skiff_cluster_as(skiff_cluster* cluster, const char* user, const char* groups,
                                       skiff_cluster** acting, skiff_error** error);
 
+/* As skiff_cluster_as, but `*acting` is also for patches, waits, watches, logs, exec, Jobs, queues,
+ * metrics, image builds and sandboxes, each with the rights that its HTTP requests would need. It
+ * may read and advance the clock. Faults, members, snapshots and image loads are FORBIDDEN.
+ * skiff_cluster_close frees only the handle; call it after its other calls have returned. */
+SKIFF_API skiff_code skiff_cluster_impersonate(skiff_cluster* cluster, const char* user,
+                                               const char* groups, skiff_cluster** acting,
+                                               skiff_error** error);
+
 /* Where the API is served, "https://127.0.0.1:40123"; "" if nowhere, or if `cluster` is NULL. Lives
  * as long as the cluster. Does not block. */
 SKIFF_API const char* skiff_cluster_url(const skiff_cluster* cluster);

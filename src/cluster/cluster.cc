@@ -5,7 +5,6 @@
 #include "cluster/local_cluster.h"
 #include "cluster/objects/log_stream.h"
 #include "cluster/objects/subscription.h"
-#include "cluster/objects/user_client.h"
 #include "cluster/workloads/job_result.h"
 
 namespace skiff {
@@ -131,51 +130,6 @@ void LocalCluster::EndCalls(const absl::Status& why) {
 bool LocalCluster::InCallback() const {
   return (front_ != nullptr && front_->InLoop()) || CallbackScope::InOne() ||
          CustomController::Calling(objects_.get());
-}
-
-// What a user reaches of it. The cluster is there while a call is inside its gate; what the call
-// needs is, though somebody frees this meanwhile.
-class LocalCluster::Acting final : public ProcessBound, public ObjectCalls<LocalCluster::Acting> {
- public:
-  Acting(LocalCluster* cluster, apiserver::UserPtr user)
-      : state_(std::make_shared<State>(cluster, std::move(user))) {}
-
- private:
-  friend ObjectCalls;
-  struct State {
-    State(LocalCluster* cluster, apiserver::UserPtr user)
-        : cluster(cluster),
-          gate(cluster->gate_),
-          client(cluster->client(), cluster->RolesAuthorizer(), std::move(user)),
-          objects(&client, cluster->front_.get(), cluster->client()) {}
-
-    LocalCluster* const cluster;
-    const std::shared_ptr<Gate> gate;
-    UserClient client;
-    Objects objects;
-  };
-
-  template <typename Call>
-  auto WithObjects(Call call) -> decltype(call(std::declval<Objects&>())) {
-    if (inherited()) return InheritedHandleError();
-    const std::shared_ptr<State> state = state_;
-    const Gate::Pass pass(state->gate.get());
-    if (!pass.entered()) return Closed();
-    return state->cluster->Inside([&] { return call(state->objects); });
-  }
-
-  const std::shared_ptr<State> state_;
-};
-
-absl::StatusOr<std::unique_ptr<ObjectClient>> LocalCluster::As(const User& user) {
-  return Inside([&]() -> absl::StatusOr<std::unique_ptr<ObjectClient>> {
-    if (user.name.empty()) return absl::InvalidArgumentError("the user has no name");
-    auto known = std::make_shared<apiserver::User>();
-    known->name = user.name;
-    known->groups = user.groups;
-    apiserver::AddUsualGroups(known.get());
-    return std::make_unique<Acting>(this, std::move(known));
-  });
 }
 
 absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::FollowLogs(

@@ -38,6 +38,7 @@
 #include "cluster/workers/member_kubelet.h"
 #include "cluster/workers/worker_routes.h"
 #include "cluster/workloads/image_routes.h"
+#include "cluster/workloads/pod_sandbox.h"
 #include "cluster/workloads/session_relay.h"
 #include "cluster/workloads/workload_calls.h"
 #include "node/limitation_log.h"
@@ -170,6 +171,8 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   }
 
   absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override;
+
+  std::shared_ptr<SandboxLink> LinkToSandbox(api::ObjectPtr pod);
 
   void EndCalls(const absl::Status& why);
   static absl::Status Closed() { return absl::UnavailableError("the cluster is closed"); }

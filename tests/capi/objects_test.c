@@ -73,6 +73,23 @@ TEST(AUserHasObjectsAlone) {
   OK(skiff_cluster_close(&jane, 0, &error));
 }
 
+TEST(AnImpersonatedUserAlsoWaitsAndPatches) {
+  skiff_cluster* cluster = open_fake(0);
+  skiff_cluster* ann = NULL;
+  skiff_cluster* jane = NULL;
+  OK(skiff_cluster_impersonate(cluster, "ann", "system:masters", &ann, &error));
+  OK(skiff_cluster_impersonate(cluster, "jane", NULL, &jane, &error));
+  OK(skiff_wait(ann, "ns", NULL, "default", "create", 0, &error));
+  FAILS(SKIFF_FORBIDDEN, "cannot patch resource",
+        skiff_patch(jane, "ns", NULL, "default", NULL, "{}", NULL, &error));
+  FAILS(SKIFF_INVALID, "user", skiff_cluster_impersonate(cluster, NULL, NULL, &jane, &error));
+  OK(skiff_cluster_close(&jane, 1, &error));
+  OK(skiff_wait(ann, "ns", NULL, "default", "create", 0, &error));
+  OK(skiff_cluster_close(&cluster, 1, &error));
+  FAILS(SKIFF_UNAVAILABLE, "closed", skiff_wait(ann, "ns", NULL, "default", "create", 0, &error));
+  OK(skiff_cluster_close(&ann, 0, &error));
+}
+
 TEST(AListIsAppliedItemByItem) {
   skiff_cluster* cluster = open_fake(0);
   char* applied = NULL;

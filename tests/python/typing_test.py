@@ -48,12 +48,15 @@ async def main() -> None:
     async with skiff.aio.Cluster(runtime="fake") as embedded:
         embedded.sync.kill_node("node-0")
         await concurrent(embedded)
+        await concurrent(await embedded.as_user("jane"))
+    skiff.aio.Cluster(nodes="two")  # type: ignore[arg-type]
     await concurrent(await skiff.aio.connect())
 
 with skiff.Cluster(listen="127.0.0.1:0") as cluster, skiff.connect(cluster.kubeconfig) as remote:
     try:
         blocking(cluster)
-        blocking(remote)
+        blocking(assert_type(remote, skiff.Connection))
+        blocking(cluster.as_user("jane"))
     except skiff.TimeoutError as error:
         assert_type(error.reason, str)
 asyncio.run(main())

@@ -6,6 +6,8 @@
         result = cluster.run_job(manifest)
         print(result.succeeded, cluster.logs(result.containers[0].pod))
 """
+import typing as _typing
+
 from . import errors as errors
 from ._library import lib as _lib
 from ._run import MAX_INPUT_BYTES
@@ -28,7 +30,18 @@ from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, File
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
 from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
+from .users import UserClient
 from .worker import JoinToken, Worker, create_join_token, list_join_tokens, revoke_join_token
+
+if _typing.TYPE_CHECKING:
+    from .connection import Connection
+else:
+    def __getattr__(name: str) -> type:
+        if name != "Connection":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from .connection import Connection  # HTTP and TLS would slow down `import skiff`.
+
+        return Connection
 
 __version__ = _lib.skiff_version().decode()
 __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerResult", "Controller",
@@ -41,7 +54,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Worker", "create_join_token", "JoinToken", "list_join_tokens", "revoke_join_token",
            "Queue", "QueueStatus",
            "Audit", "Dashboard", "Datastore",
-           "Client", "ExecResult", "Job", "JobOutput", "connect",
+           "Client", "Connection", "ExecResult", "Job", "JobOutput", "UserClient", "connect",
            "MAX_INPUT_BYTES", "MapResult",
            "BackgroundCommand", "Command", "CommandExit", "CommandResult", "FileInfo", "Output",
            "Sandbox",

@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import json
 import os
+from collections.abc import Mapping
 
 from . import errors
 from ._arguments import Manifest, Manifests, number, text
@@ -24,7 +25,7 @@ from ._sandbox_library import SandboxHandle
 from .client import Client
 from .harness import Harness
 from .sandbox import Sandbox
-from .streams import LogStream
+from .streams import LogStream, Watch
 
 
 class _ExecStream(LogStream):
@@ -59,6 +60,35 @@ class Embedded(Harness, Client):
         stored: Object = self._ask(lib.skiff_patch, text(kind), text(namespace), text(name), None,
                                    json.dumps(checked_patch(patch)).encode())
         return stored
+
+    def publish_metric(self, name: str, value: float, namespace: str = "default",
+                       labels: Mapping[str, str] | None = None, object: str | None = None) -> None:
+        """Sets the current value of an External metric, or with object="KIND/NAME" of an Object or
+        Pods metric. HorizontalPodAutoscalers that use it act at once."""
+        self._call(lib.skiff_metric_publish, text(name), ctypes.c_double(value), text(namespace),
+                   text(json.dumps(dict(labels or {}))), text(object))
+
+    def watch(self, kind: str, namespace: str | None = None, labels: str | None = None,
+              fields: str | None = None) -> Watch:
+        """Events of what the selectors choose, beginning with ADDED for what is there."""
+        out = ctypes.c_void_p()
+        self._call(lib.skiff_watch_open, text(kind), text(namespace), text(labels),
+                   text(fields), ctypes.byref(out))
+        return Watch(self, out)
+
+    def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes:
+        out, size = ctypes.c_void_p(), ctypes.c_size_t()
+        self._call(lib.skiff_logs, text(namespace), text(pod), text(container),
+                   number(offset, 64), ctypes.byref(out), ctypes.byref(size))
+        return take(out, size.value)
+
+    def open_logs(self, pod: str, container: str | None = None, namespace: str = "default",
+                  offset: int = 0) -> LogStream:
+        """The output from byte `offset` on, for event loops; follow_logs is simpler."""
+        out = ctypes.c_void_p()
+        self._call(lib.skiff_logs_open, text(namespace), text(pod), text(container),
+                   number(offset, 64), ctypes.byref(out))
+        return LogStream(self, out)
 
     def _start_job(self, manifest: Manifest, namespace: str) -> Object:
         created: Object = self._ask(lib.skiff_job_start, encode(manifest), text(namespace))

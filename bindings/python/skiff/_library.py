@@ -91,6 +91,7 @@ _FUNCTIONS = {
     "skiff_image_save_container": (_I, _V, _S, _S, _S, _S, _PV, _PV),
     "skiff_apply": (_I, _V, _S, _S, _PV, _PV),
     "skiff_cluster_as": (_I, _V, _S, _S, _PV, _PV),
+    "skiff_cluster_impersonate": (_I, _V, _S, _S, _PV, _PV),
     "skiff_create": (_I, _V, _S, _S, _PV, _PV),
     "skiff_update": (_I, _V, _S, _S, _PV, _PV),
     "skiff_update_status": (_I, _V, _S, _S, _PV, _PV),

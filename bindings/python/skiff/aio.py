@@ -16,7 +16,7 @@ import os
 from collections.abc import AsyncGenerator, Callable, Generator, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _image_builds, _run, _sandbox_lifecycle, client, cluster, errors
+from . import _image_builds, _run, _sandbox_lifecycle, client, cluster, errors, extend, scheduling
 from ._arguments import Manifest, Manifests
 from ._async_io import AsyncIO
 from ._backend import Object, Stream
@@ -28,8 +28,10 @@ from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from .aio_sandbox import Command, OpeningSandbox, Sandbox
 from .images import Image
 from .limitations import HostLimitation
+from .members import Member
 from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult
+from .server_options import Audit, Datastore
 from .streams import Event
 
 if TYPE_CHECKING:
@@ -313,8 +315,33 @@ class Cluster(Client):
     """An embedded cluster; the arguments are those of skiff.Cluster. Faults, members and the other
     calls that only an embedded cluster has are on `sync`."""
 
-    def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(functools.partial(cluster.Cluster, *arguments, **options))
+    def __init__(self, data_dir: str | os.PathLike[str] | None = None, nodes: int = 1,
+                 runtime: str | extend.Runtime = "linux", listen: str | None = None,
+                 verbosity: int = 0, controllers: Iterable[extend.Controller] = (),
+                 admission: Iterable[extend.AdmissionHook] = (),
+                 runtimes: Iterable[extend.Runtime] = (), clock: str = "real",
+                 seed: int | None = None, permute_order: bool = False,
+                 controllers_off: Iterable[str] = (), member: Member | None = None,
+                 members: int = 1, cluster_cidr: str | None = None,
+                 service_cidr: str | None = None, service_node_port_range: str | None = None,
+                 cluster_domain: str | None = None,
+                 registries: str | os.PathLike[str] | None = None,
+                 devices: str | os.PathLike[str] | None = None, direct_routing: bool = False,
+                 disable: str | Iterable[str] = (), load_balancer_pool: str | None = None,
+                 schedulers: Iterable[scheduling.Scheduler] = (),
+                 scheduling_strategy: str | None = None, eviction_hard: str | None = None,
+                 datastore: Datastore | None = None,
+                 encryption_key_file: str | os.PathLike[str] | None = None,
+                 audit: Audit | None = None,
+                 lightweight_nodes: bool = False, strict: bool = False,
+                 pod_max_pids: int = 0,
+                 ingress_exclusive_hosts: bool = False,
+                 ingress_trusted_proxies: str | Iterable[str] = (),
+                 auto_complete: bool = False, pod_rules: str | os.PathLike[str] | None = None,
+                 auto_advance: bool = False) -> None:
+        options = {name: value for name, value in locals().items()
+                   if name not in ("self", "__class__")}
+        super().__init__(functools.partial(cluster.Cluster, **options))
 
     async def close(self, stop_pods: bool = True, timeout: float | None = None) -> None:
         """As skiff.Cluster.close. Cancelling the call, as Ctrl-C does, kills the pods."""
@@ -343,6 +370,10 @@ class Cluster(Client):
 
     def host_limitations(self) -> builtins.list[HostLimitation]:
         return self.sync.host_limitations()
+
+    def as_user(self, name: str, groups: Iterable[str] = ()) -> Client:
+        """As skiff.Cluster.as_user. Use the result with `async with` or `await`."""
+        return Client(functools.partial(self.sync.as_user, name, groups))
 
     async def load_image(self, path: str | os.PathLike[str]) -> builtins.list[str]:
         return await self._io.call(self.sync.load_image, path)

@@ -8,7 +8,7 @@ import os
 import sys
 import warnings
 import weakref
-from typing import Any, Iterable, List, Mapping
+from typing import Any, Iterable, List
 
 from . import _shutdown, errors, extend, scheduling
 from ._arguments import number as _number
@@ -18,11 +18,10 @@ from ._library import Deadline, Handle, lib, run_apart, take
 from .harness import set_options
 from .limitations import HostLimitation, Limitations
 from .members import Member, Members, set_member
-from .objects import UserObjects
 from .results import ContainerResult as ContainerResult
 from .results import JobResult as JobResult
 from .server_options import Audit, Datastore, set_server_options
-from .streams import LogStream, Watch
+from .users import UserClient
 
 
 def check_host() -> list[dict[str, Any]]:
@@ -257,40 +256,12 @@ class Cluster(Members, Embedded):
         """Loads an OCI layout or `docker save` archive; the names its images have now."""
         return self._ask(lib.skiff_image_load, _text(os.fsencode(path)))
 
-    def publish_metric(self, name: str, value: float, namespace: str = "default",
-                       labels: Mapping[str, str] | None = None, object: str | None = None) -> None:
-        """Sets the current value of an External metric, or with object="KIND/NAME" of an Object or
-        Pods metric. HorizontalPodAutoscalers that use it act at once."""
-        self._call(lib.skiff_metric_publish, _text(name), ctypes.c_double(value), _text(namespace),
-                   _text(json.dumps(dict(labels or {}))), _text(object))
-
-    def as_user(self, name: str, groups: Iterable[str] = ()) -> UserObjects:
-        """Its objects as that user reaches them; ForbiddenError: what they may not do. The groups
-        come besides what everybody is in."""
+    def as_user(self, name: str, groups: Iterable[str] = ()) -> UserClient:
+        """Returns a Client whose calls have the RBAC rights of that user, in `groups` and in
+        system:authenticated. What the user may not do raises ForbiddenError."""
         if isinstance(groups, str):
             raise TypeError("groups: want several names, not one string")
         out = ctypes.c_void_p()
-        self._call(lib.skiff_cluster_as, _text(name), _text(",".join(groups)), ctypes.byref(out))
-        return UserObjects(out)
-
-    def watch(self, kind: str, namespace: str | None = None, labels: str | None = None,
-              fields: str | None = None) -> Watch:
-        """Events of what the selectors choose, beginning with ADDED for what is there."""
-        out = ctypes.c_void_p()
-        self._call(lib.skiff_watch_open, _text(kind), _text(namespace), _text(labels),
-                   _text(fields), ctypes.byref(out))
-        return Watch(self, out)
-
-    def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes:
-        out, size = ctypes.c_void_p(), ctypes.c_size_t()
-        self._call(lib.skiff_logs, _text(namespace), _text(pod), _text(container),
-                   _number(offset, 64), ctypes.byref(out), ctypes.byref(size))
-        return take(out, size.value)
-
-    def open_logs(self, pod: str, container: str | None = None, namespace: str = "default",
-                  offset: int = 0) -> LogStream:
-        """The output from byte `offset` on, for event loops; follow_logs is simpler."""
-        out = ctypes.c_void_p()
-        self._call(lib.skiff_logs_open, _text(namespace), _text(pod), _text(container),
-                   _number(offset, 64), ctypes.byref(out))
-        return LogStream(self, out)
+        self._call(lib.skiff_cluster_impersonate, _text(name), _text(",".join(groups)),
+                   ctypes.byref(out))
+        return UserClient(out, self)

@@ -70,7 +70,7 @@ def _free(handle: Handle) -> None:
 
 
 class UserObjects(Objects):
-    """What Cluster.as_user gives."""
+    """Owns the handle of a UserClient."""
 
     def __init__(self, pointer: ctypes.c_void_p):
         self._handle = Handle(pointer, lambda: errors.UnavailableError("it is closed"))

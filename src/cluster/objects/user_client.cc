@@ -49,6 +49,12 @@ absl::Status UserClient::Permit(const char* verb, const api::ResourceInfo& resou
   return apiserver::Permit(*authorizer_, asked);
 }
 
+absl::Status UserClient::Authorize(const char* verb, const api::ResourceInfo& resource,
+                                   const std::string& name_space, const std::string& name,
+                                   const std::string& subresource) const {
+  return Permit(verb, resource, ScopeOf(resource, name_space, name), name, subresource);
+}
+
 void UserClient::Get(const api::ResourceInfo& resource, std::string name_space, std::string name,
                      Executor* reply_on, client::Callback<api::ObjectPtr> done) {
   const absl::Status permitted = Permit("get", resource, ScopeOf(resource, name_space, name), name);

@@ -30,6 +30,11 @@ class UserClient final : public client::Client {
   void Commit(std::vector<client::Write> writes, Executor* reply_on,
               client::Callback<client::WriteResult> done) override;
 
+  // Returns whether RBAC allows the request. An empty `name` stands for the whole collection.
+  absl::Status Authorize(const char* verb, const api::ResourceInfo& resource,
+                         const std::string& name_space, const std::string& name,
+                         const std::string& subresource) const;
+
  private:
   absl::Status Permit(const char* verb, const api::ResourceInfo& resource,
                       const std::string& name_space, const std::string& name,

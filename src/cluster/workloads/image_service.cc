@@ -156,31 +156,35 @@ absl::StatusOr<std::string> ImageService::SaveContainerImage(const ContainerImag
                     [](const std::string&) {}, absl::InfiniteDuration());
 }
 
+ImageService::Work ImageService::LocalBuild(const ImageDefinition& definition,
+                                            const std::string& name_space,
+                                            const std::shared_ptr<Objects>& caller) {
+  return [this, definition, name_space, caller](ImageTask task) {
+    if (caller != nullptr) task.objects = caller.get();
+    return Build(task, definition, name_space, &local_inputs_);
+  };
+}
+
 absl::StatusOr<std::string> ImageService::BuildImage(const ImageDefinition& definition,
                                                      const ImageBuildOptions& options,
-                                                     absl::Duration timeout) {
-  return RunAndWait(
-      [&](const ImageTask& task) {
-        return Build(task, definition, options.name_space, &local_inputs_);
-      },
-      GuardedProgress(std::make_shared<HostCallbacks>(), options), timeout);
+                                                     absl::Duration timeout,
+                                                     const std::shared_ptr<Objects>& caller) {
+  return RunAndWait(LocalBuild(definition, options.name_space, caller),
+                    GuardedProgress(std::make_shared<HostCallbacks>(), options), timeout);
 }
 
 absl::StatusOr<std::unique_ptr<Subscription>> ImageService::StartImageBuild(
     const ImageDefinition& definition, const ImageBuildOptions& options,
-    std::function<void(absl::StatusOr<std::string>)> on_end) {
+    std::function<void(absl::StatusOr<std::string>)> on_end,
+    const std::shared_ptr<Objects>& caller) {
   if (on_end == nullptr) return absl::InvalidArgumentError("on_end: want a function");
   const auto callbacks = std::make_shared<HostCallbacks>();
   SKIFF_ASSIGN_OR_RETURN(
       auto cancellation,
-      Start(
-          [this, definition, name_space = options.name_space](const ImageTask& task) {
-            return Build(task, definition, name_space, &local_inputs_);
-          },
-          GuardedProgress(callbacks, options),
-          [callbacks, on_end = std::move(on_end)](const absl::StatusOr<std::string>& reference) {
-            callbacks->Call([&] { on_end(reference); });
-          }));
+      Start(LocalBuild(definition, options.name_space, caller), GuardedProgress(callbacks, options),
+            [callbacks, on_end = std::move(on_end)](const absl::StatusOr<std::string>& reference) {
+              callbacks->Call([&] { on_end(reference); });
+            }));
   return std::make_unique<BuildSubscription>(callbacks, std::move(cancellation));
 }
 

@@ -31,13 +31,15 @@ class ImageService {
   // Cancels every task and waits for it. Later calls are kUnavailable.
   void Stop();
 
-  // As in Cluster.
+  // As in Cluster. With `caller`, the steps of a build run with that user's rights.
   absl::StatusOr<std::string> SaveContainerImage(const ContainerImageQuery& query);
   absl::StatusOr<std::string> BuildImage(const ImageDefinition& definition,
-                                         const ImageBuildOptions& options, absl::Duration timeout);
+                                         const ImageBuildOptions& options, absl::Duration timeout,
+                                         const std::shared_ptr<Objects>& caller = nullptr);
   absl::StatusOr<std::unique_ptr<Subscription>> StartImageBuild(
       const ImageDefinition& definition, const ImageBuildOptions& options,
-      std::function<void(absl::StatusOr<std::string>)> on_end);
+      std::function<void(absl::StatusOr<std::string>)> on_end,
+      const std::shared_ptr<Objects>& caller = nullptr);
 
   using Work = std::function<absl::StatusOr<std::string>(const ImageTask&)>;
   using OnEnd = std::function<void(absl::StatusOr<std::string>)>;
@@ -52,6 +54,8 @@ class ImageService {
                                     const std::string& name_space, BuildInputs* inputs);
 
  private:
+  Work LocalBuild(const ImageDefinition& definition, const std::string& name_space,
+                  const std::shared_ptr<Objects>& caller);
   absl::StatusOr<std::string> RunAndWait(Work work,
                                          std::function<void(const std::string&)> on_progress,
                                          absl::Duration timeout);

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/unique_fd.h"
+#include "cluster/objects/objects.h"
 #include "cluster/workloads/sandbox_pod.h"
 #include "skiff/sandbox.h"
 
@@ -27,5 +28,14 @@ class SandboxLink {
 };
 
 std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link);
+
+// Waits while the sandbox is starting, and returns its pod once it runs.
+absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
+                                            absl::Duration timeout);
+
+// Creates a sandbox's pod through `objects`, and returns what `cluster` finds under its name. A
+// failure deletes the pod.
+absl::StatusOr<std::unique_ptr<Sandbox>> StartSandbox(Cluster* cluster, Objects& objects,
+                                                      const SandboxOptions& options);
 
 }  // namespace skiff::cluster

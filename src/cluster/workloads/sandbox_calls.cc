@@ -11,7 +11,8 @@ namespace {
 
 constexpr absl::Duration kLongestSandboxDeletion = absl::Minutes(1);
 
-// Waits while the sandbox is starting, and returns its pod once it runs.
+}  // namespace
+
 absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
                                             absl::Duration timeout) {
   const auto has_settled = [](const api::Object& pod) {
@@ -27,8 +28,6 @@ absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& r
   SKIFF_RETURN_IF_ERROR(state);
   return pod;
 }
-
-}  // namespace
 
 class LocalCluster::EmbeddedLink final : public SandboxLink {
  public:
@@ -91,20 +90,22 @@ class LocalCluster::EmbeddedLink final : public SandboxLink {
   const ObjectRef ref_;
 };
 
+absl::StatusOr<std::unique_ptr<Sandbox>> StartSandbox(Cluster* cluster, Objects& objects,
+                                                      const SandboxOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
+                         ManifestOfSandbox(options, /*portable=*/false));
+  SKIFF_ASSIGN_OR_RETURN(const std::string stored, objects.Create(manifest, options.name_space));
+  corev1::Pod created;
+  SKIFF_RETURN_IF_ERROR(api::DecodeJson(stored, &created));
+  const ObjectRef ref{"pods", created.metadata().namespace_(), created.metadata().name()};
+  auto sandbox = cluster->FindSandbox(ref.name, ref.name_space, options.start_timeout);
+  if (!sandbox.ok()) objects.Delete(ref, 0).IgnoreError();
+  return sandbox;
+}
+
 absl::StatusOr<std::unique_ptr<Sandbox>> LocalCluster::CreateSandbox(
     const SandboxOptions& options) {
-  return Inside([&]() -> absl::StatusOr<std::unique_ptr<Sandbox>> {
-    SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
-                           ManifestOfSandbox(options, /*portable=*/false));
-    SKIFF_ASSIGN_OR_RETURN(const std::string stored,
-                           objects_->Create(manifest, options.name_space));
-    corev1::Pod created;
-    SKIFF_RETURN_IF_ERROR(api::DecodeJson(stored, &created));
-    const ObjectRef ref{"pods", created.metadata().namespace_(), created.metadata().name()};
-    auto sandbox = FindSandbox(ref.name, ref.name_space, options.start_timeout);
-    if (!sandbox.ok()) objects_->Delete(ref, 0).IgnoreError();
-    return sandbox;
-  });
+  return Inside([&] { return StartSandbox(this, *objects_, options); });
 }
 
 absl::StatusOr<std::unique_ptr<Sandbox>> LocalCluster::FindSandbox(const std::string& name,
@@ -113,8 +114,12 @@ absl::StatusOr<std::unique_ptr<Sandbox>> LocalCluster::FindSandbox(const std::st
   return Inside([&]() -> absl::StatusOr<std::unique_ptr<Sandbox>> {
     SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr pod,
                            AwaitSandbox(*objects_, {"pods", name_space, name}, timeout));
-    return MakePodSandbox(pod->As<corev1::Pod>(), std::make_shared<EmbeddedLink>(this, pod));
+    return MakePodSandbox(pod->As<corev1::Pod>(), LinkToSandbox(pod));
   });
+}
+
+std::shared_ptr<SandboxLink> LocalCluster::LinkToSandbox(api::ObjectPtr pod) {
+  return std::make_shared<EmbeddedLink>(this, std::move(pod));
 }
 
 }  // namespace skiff::cluster

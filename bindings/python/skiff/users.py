@@ -1,0 +1,35 @@
+"""An embedded cluster as one user reaches it."""
+from __future__ import annotations
+
+import ctypes
+from typing import Any
+
+from . import errors
+from ._embedded import Embedded
+from .objects import UserObjects
+
+
+class UserClient(Embedded, UserObjects):
+    """The result of Cluster.as_user. Each call needs the RBAC rights of the corresponding HTTP
+    requests, and admission sees the user. It may read and advance the clock; faults, inspection,
+    save and restore raise ForbiddenError. It needs no close(), and may outlive its cluster."""
+
+    def __init__(self, pointer: ctypes.c_void_p, cluster: Embedded) -> None:
+        super().__init__(pointer)
+        self._cluster_handle = cluster._handle
+        self._clock = cluster._clock
+        self._runtime = cluster._runtime
+        self._closed = False
+
+    def close(self) -> None:
+        """Makes later calls raise UnavailableError. The cluster and open watches continue."""
+        # Another thread may be in a call, so the handle is freed only with this object.
+        self._closed = True
+
+    def _is_open(self) -> bool:
+        return not self._closed and self._cluster_handle.is_open
+
+    def _call(self, function: Any, *arguments: Any) -> None:
+        if self._closed:
+            raise errors.UnavailableError("this user's client is closed")
+        super()._call(function, *arguments)
