@@ -948,6 +948,10 @@ SKIFF_API void skiff_options_set_pod_rules(skiff_options* options, const char* p
  * skiff_cluster_open returns INVALID. Off by default. */
 SKIFF_API void skiff_options_set_auto_advance(skiff_options* options, int enabled);
 
+/* Not 0: turns on the test control API (docs/test-api.md), for skiff_test_request and, if the
+ * cluster listens, for the group system:masters over HTTP. */
+SKIFF_API void skiff_options_set_test_api(skiff_options* options, int on);
+
 /* Controllers that are not to run, with commas between: apiservice-controller,
  * certificate-controller, clusterrole-aggregation-controller, cronjob-controller,
  * customresourcedefinition-controller, daemonset-controller, deployment-controller,
@@ -1046,6 +1050,13 @@ SKIFF_API void skiff_saved_free(skiff_saved** saved);
  * seed is a string. "lastPlan" is null until it has written something; of a controller of the
  * program's it has what its last call wrote. */
 SKIFF_API skiff_code skiff_inspect(skiff_cluster* cluster, char** json, skiff_error** error);
+
+/* Calls a route of the test control API, such as "POST" "/settle", and blocks until it is done.
+ * `body` is a JSON object or NULL. `*json`, unless `json` is NULL, gets the result; free it with
+ * skiff_string_free. A callback may only GET a client. SKIFF_CONFLICT: the API is off. */
+SKIFF_API skiff_code skiff_test_request(skiff_cluster* cluster, const char* method,
+                                        const char* path, const char* body, char** json,
+                                        skiff_error** error);
 
 /* ---- extending --------------------------------------------------------------------------------
  * Controllers, admission and runtimes of the program's own, as callbacks. They are added to options

@@ -40,6 +40,7 @@ struct DevOptions {
   std::string devices;
   bool direct_routing = false;
   std::string eviction_hard;
+  bool test_api = false;
   bool lightweight_nodes = false;
   bool strict = false;
   int64_t pod_max_pids = 0;

@@ -59,6 +59,7 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.eviction_hard = options.eviction_hard;
   out.strict = options.strict;
   out.encryption_key_file = options.encryption_key_file;
+  out.test_api = options.test_api;
   out.audit = options.audit;
   out.lightweight_nodes = options.lightweight_nodes;
   out.auto_complete = options.auto_complete;

@@ -15,6 +15,7 @@
 #include "cli/recovery.h"
 #include "cli/reference.h"
 #include "cli/run_pod.h"
+#include "cli/test_commands.h"
 
 namespace {
 
@@ -176,6 +177,7 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
 
 void AddDev(CLI::App& app, Arguments& args) {
   CLI::App* dev = app.add_subcommand("dev", "Run a cluster in the foreground");
+  dev->add_flag("--test-api", args.dev.test_api, "Serve the test control API to administrators");
   AddClusterOptions(dev, &args.dev);
   dev->add_option("--data-dir", args.dev.data_dir, "Where everything is kept; none: in memory");
   dev->add_flag("--auto-complete", args.dev.auto_complete,
@@ -588,7 +590,8 @@ int Parse(CLI::App& app, Arguments& args, std::vector<std::string> words) {
   }
   // CLI11 would split a word in brackets, such as the shell command "[ -f a ]", at its commas.
   if (const auto dashes = std::find(words.begin(), words.end(), "--");
-      (path == "skiff run" || path == "skiff exec") && dashes != words.end()) {
+      (path == "skiff run" || path == "skiff exec" || path == "skiff test run") &&
+      dashes != words.end()) {
     args.after_dashes.assign(dashes + 1, words.end());
     words.erase(dashes, words.end());
   }
@@ -627,6 +630,10 @@ int main(int argc, char** argv) {
   AddConvert(app, args);
   AddHost(app, args);
   skiff::cli::AddEnvtest(app, &args.result);
+  const auto add_client = [&args](CLI::App& parent, const char* name, const char* help) {
+    return AddClient(parent, args, name, help);
+  };
+  skiff::cli::AddTestCommands(app, {add_client, &args.common, &args.after_dashes, &args.result});
   skiff::cli::AddReference(app);
   ShowDefaults(&app);
   return Parse(app, args, {argv + 1, argv + argc});

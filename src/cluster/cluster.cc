@@ -2,6 +2,7 @@
 
 #include "base/notification.h"
 #include "base/status.h"
+#include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
 #include "cluster/objects/log_stream.h"
 #include "cluster/objects/subscription.h"
@@ -19,6 +20,7 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   const absl::Status closed = Closed();
   if (objects_ != nullptr) objects_->EndWaits(closed);
   if (harness_ != nullptr) harness_->EndWaits();
+  if (test_api_ != nullptr) test_api_->EndWaits();
   EndCalls(closed);
   if (control_plane_ != nullptr) control_plane_->server().CancelWebhooks();
   if (images_ != nullptr) images_->Stop();
@@ -34,6 +36,7 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   if (api_threads_ != nullptr) api_threads_->Close();
   if (member_kubelet_ != nullptr) member_kubelet_->Close();
   StopControllers();
+  if (test_api_ != nullptr) test_api_->Stop();
   absl::Status result;
   if (nodes_ != nullptr) result = nodes_->Stop(stop_pods);
   if (control_plane_ != nullptr) control_plane_->Stop();
@@ -101,7 +104,17 @@ absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::Watch(
 absl::StatusOr<std::string> LocalCluster::TestRequest(const std::string& method,
                                                       const std::string& path,
                                                       const std::string& body) {
-  return Cluster::TestRequest(method, path, body);
+  if (inherited()) return InheritedHandleError();
+  const Gate::Pass pass(gate_.get());
+  if (!pass.entered()) return Closed();
+  if (test_api_ == nullptr) {
+    return absl::FailedPreconditionError(
+        "the test control API is off; open the cluster with the option test_api");
+  }
+  if (InCallback() && (method != "GET" || !path.starts_with("/clients/"))) {
+    return absl::InvalidArgumentError("a callback of the cluster may only GET a test client");
+  }
+  return test_api_->Call(method, path, body);
 }
 
 std::vector<HostLimitation> LocalCluster::HostLimitations() const {

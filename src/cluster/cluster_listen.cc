@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "apiserver/rest/server.h"
 #include "base/status.h"
+#include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
 #include "cluster/workers/join_token_records.h"
 #include "cluster/workers/server_leases.h"
@@ -57,6 +58,7 @@ absl::Status LocalCluster::Listen() {
       AllNodes(), &metrics_);
   image_routes_ = std::make_unique<ImageRoutes>(images_.get(), client());
   api_threads_->SetExtraRoutes(image_routes_.get());
+  api_threads_->SetTestHooks(test_api_.get());
   AcceptWorkers(where, bound->address);
   SKIFF_RETURN_IF_ERROR(api_threads_->ListenOn(std::move(bound->socket)));
   SKIFF_ASSIGN_OR_RETURN(std::vector<UniqueFd> in_pods, nodes_->BindApi());

@@ -6,6 +6,7 @@
 #include "cluster/data_dir_mount.h"
 #include "cluster/extensions/custom_admission.h"
 #include "cluster/extensions/custom_scheduler.h"
+#include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
 #include "cluster/option_checks.h"
 #include "cluster/recovery/stopped_data_dir.h"
@@ -28,6 +29,7 @@ absl::Status LocalCluster::Start() {
   if (overrides_.bare) SKIFF_RETURN_IF_ERROR(RemoveSkiffObjects(*objects_));
   SKIFF_RETURN_IF_ERROR(MakeRuntimeClasses(options_.extensions.runtimes, objects_.get()));
   *armed = true;
+  if (options_.test_api) MakeTestApi();
   SKIFF_RETURN_IF_ERROR(MakeControllers());
   LocalNodesOptions nodes;
   nodes.count = options_.nodes;
@@ -159,8 +161,11 @@ absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::Ma
     return std::make_shared<const apiserver::AccountTokens>(network_.TokenIssuer());
   }
   const bool derived = identity_ && datastore_ == nullptr;
-  SKIFF_ASSIGN_OR_RETURN(authority_, derived ? ApiAuthorityOfMembers(identity_->authority)
-                                             : ApiAuthority(home_->path()));
+  // A cluster for one test does not wait for the disk to store an authority that nobody reads.
+  const bool stored = !options_.test_api || !home_->temporary();
+  SKIFF_ASSIGN_OR_RETURN(authority_, derived  ? ApiAuthorityOfMembers(identity_->authority)
+                                     : stored ? ApiAuthority(home_->path())
+                                              : MakeAuthority("kubernetes"));
   SKIFF_ASSIGN_OR_RETURN(JwtKey key, AccountTokenKey(authority_));
   // Plain HTTP requests have administrator rights, so pods must not reach such a listener.
   if (!options_.listen.empty()) {
@@ -330,6 +335,10 @@ absl::Status LocalCluster::MakeControllers() {
   SKIFF_ASSIGN_OR_RETURN(controllers_,
                          HostedControllers::Make(options_.extensions.controllers, Served(),
                                                  objects_.get(), sink_, &metrics_, place));
+  if (test_api_ != nullptr) {
+    controllers_->Intercept(
+        [this](const std::string& name) { return test_api_->InterceptorOf(name); });
+  }
   return absl::OkStatus();
 }
 
@@ -342,6 +351,19 @@ void LocalCluster::OnDriver(absl::FunctionRef<void()> task) {
 void LocalCluster::StopControllers() {
   if (controllers_ == nullptr) return;
   OnDriver([this] { controllers_->Stop(); });
+}
+
+void LocalCluster::MakeTestApi() {
+  TestApiParts parts;
+  parts.cluster = this;
+  parts.control_plane = control_plane_.get();
+  parts.client = client();
+  parts.front = front_.get();
+  parts.hosted = &controllers_;
+  parts.virtual_clock = virtual_time_ != nullptr;
+  parts.certificates = &certificates_;
+  parts.authority = authority_;
+  test_api_ = std::make_shared<TestApi>(std::move(parts));
 }
 
 void LocalCluster::MakeHarness() {

@@ -135,6 +135,8 @@ _FUNCTIONS = {
     "skiff_restore": (_I, _V, _V, _PV),
     "skiff_saved_free": (None, _PV),
     "skiff_inspect": (_I, _V, _PV, _PV),
+    "skiff_options_set_test_api": (None, _V, _I),
+    "skiff_test_request": (_I, _V, _S, _S, _S, _PV, _PV),
     "skiff_options_set_member": (None, _V, _S, _S, _S, _S),
     "skiff_members": (_I, _V, _PV, _PV),
     "skiff_member_add": (_I, _V, _S, _S, _PV, _PV),

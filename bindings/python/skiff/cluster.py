@@ -105,6 +105,8 @@ class Cluster(Members, Embedded):
     datastore: keeps the objects in etcd; needs a data_dir.  encryption_key_file: the keys that
     encrypt Secrets at rest.  audit: the policy and the file of an audit log.
 
+    test_api: turns on test_request, and with listen the same routes over HTTP for administrators.
+
     Any thread may call, any number at once; the interpreter's lock is not held meanwhile, and waits
     heed Ctrl-C. A timeout is in seconds, None being for ever; when it has passed, TimeoutError says
     what the object is like instead. Failures are SkiffErrors, one class a code.
@@ -133,7 +135,7 @@ class Cluster(Members, Embedded):
                  ingress_exclusive_hosts: bool = False,
                  ingress_trusted_proxies: str | Iterable[str] = (),
                  auto_complete: bool = False, pod_rules: str | os.PathLike[str] | None = None,
-                 auto_advance: bool = False):
+                 auto_advance: bool = False, test_api: bool = False):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -179,6 +181,7 @@ class Cluster(Members, Embedded):
                 options, _text(None if pod_rules is None else os.fsencode(pod_rules)))
             lib.skiff_options_set_auto_advance(options, int(auto_advance))
             set_member(options, member)
+            lib.skiff_options_set_test_api(options, int(test_api))
             set_server_options(options, datastore, encryption_key_file, audit)
             set_options(options, clock, seed, permute_order, controllers_off, members)
             callbacks = extend.add(options, controllers, admission, runtimes)

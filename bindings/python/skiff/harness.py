@@ -102,6 +102,15 @@ class Harness(Objects):
         self._call(lib.skiff_inspect, ctypes.byref(out))
         return json.loads(take(out))
 
+    def test_request(self, method: str, path: str,
+                     body: Dict[str, Any] | None = None) -> Dict[str, Any]:
+        """Calls a route of the test control API, such as ("POST", "/settle"), and returns its
+        result. The cluster needs test_api=True. docs/test-api.md lists the routes."""
+        out = ctypes.c_void_p()
+        self._call(lib.skiff_test_request, text(method), text(path),
+                   json.dumps(body or {}).encode(), ctypes.byref(out))
+        return json.loads(take(out))
+
     def why_pending(self, pod: str, namespace: str = "default") -> str | None:
         """Why a pod is on no node: it fits nowhere, its binding fails, or nobody looks for one;
         None if it has one, or nothing is known yet."""

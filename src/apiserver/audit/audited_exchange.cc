@@ -220,6 +220,8 @@ class AuditedExchange final : public Exchange,
 
 }  // namespace
 
+api::JsonValue DecodedBody(const Response& response) { return AuditBody(response); }
+
 std::shared_ptr<Exchange> Audited(std::shared_ptr<Exchange> exchange, const RequestInfo& info,
                                   const Requester& requester,
                                   const std::shared_ptr<AuditLog>& log) {

@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "api/json_value.h"
 #include "apiserver/audit/audit_log.h"
 #include "apiserver/http/access.h"
 
@@ -14,5 +15,8 @@ namespace skiff::apiserver::http {
 // `log` is null or its policy records nothing. `info` refers to the exchange's request.
 std::shared_ptr<Exchange> Audited(std::shared_ptr<Exchange> exchange, const RequestInfo& info,
                                   const Requester& requester, const std::shared_ptr<AuditLog>& log);
+
+// Returns a response body in JSON, YAML or protobuf as JSON, or null if it is none of these.
+api::JsonValue DecodedBody(const Response& response);
 
 }  // namespace skiff::apiserver::http

@@ -22,6 +22,7 @@
 #include "apiserver/http/table.h"
 #include "apiserver/metrics/metrics_api.h"
 #include "apiserver/rest/selection.h"
+#include "apiserver/testing/test_hooks.h"
 #include "base/status.h"
 
 namespace skiff::apiserver::http {
@@ -164,8 +165,12 @@ void ApiHandler::Handle(std::shared_ptr<Exchange> exchange) {
   });
 }
 
-void ApiHandler::Serve(const ExchangePtr& exchange, const RequestInfo& info,
+void ApiHandler::Serve(const ExchangePtr& received, const RequestInfo& info,
                        const absl::StatusOr<UserPtr>& user) {
+  const ExchangePtr exchange = test_hooks_ != nullptr && user.ok()
+                                   ? test_hooks_->Intercept(received, info, **user, loop_)
+                                   : received;
+  if (exchange == nullptr) return;
   const Request& request = exchange->request();
   if (request.HasQuery("timeout") && !IsLongRunning(info)) {
     const auto timeout = ReadTimeout(request);
@@ -199,6 +204,12 @@ void ApiHandler::Route(const ExchangePtr& exchange, const RequestInfo& info, Use
   auto target = TargetOf(info, user);
   if (!target.ok()) return AnswerElsewhere(exchange, info.group, info.version, *user);
   request_metrics_.Track(*exchange, info, target->resource);
+  if (test_hooks_ != nullptr && (info.verb == "get" || info.verb == "list")) {
+    if (auto stale = test_hooks_->StaleState(exchange->request(), *target->resource, *user)) {
+      if (target->hooked == nullptr) target->hooked = std::make_shared<Hooked>();
+      target->hooked->snapshot = std::move(stale);
+    }
+  }
   if (const auto timeout = ReadTimeout(exchange->request());
       timeout.ok() && *timeout > absl::ZeroDuration()) {
     target->until = loop_->clock().Monotonic() + *timeout;

@@ -16,6 +16,8 @@
 #include "apiserver/http/pod_host.h"
 #include "apiserver/http/table.h"
 #include "apiserver/rest/selection.h"
+#include "apiserver/testing/test_hooks.h"
+#include "apiserver/testing/test_watch.h"
 #include "base/big_endian.h"
 #include "base/status.h"
 #include "http/websocket_answer.h"
@@ -66,7 +68,8 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
         loop_(loop),
         fan_out_(std::move(fan_out)) {}
 
-  void Begin(Server* server) {
+  // `tested` is null unless the watcher is a client under test.
+  void Begin(Server* server, std::shared_ptr<TestClient> tested) {
     auto self = shared_from_this();
     exchange_->OnClose([self] { self->End(); });
     if (exchange_ == nullptr) return;  // The client has gone already.
@@ -78,10 +81,16 @@ class WatchStream : public std::enable_shared_from_this<WatchStream> {
       self->BookmarkThen(server, [self] { self->FinishNow(); });
     });
     if (query_.bookmarks) BookmarkLater(server);
-    watch_ = server->StartServedWatch(
-        resource_, query_.options, loop_,
-        {[self](std::vector<client::WatchEvent> events) { self->OnEvents(events); },
-         [self](absl::Status status) { self->OnEnd(std::move(status)); }});
+    client::WatchSink sink{
+        [self](std::vector<client::WatchEvent> events) { self->OnEvents(events); },
+        [self](absl::Status status) { self->OnEnd(std::move(status)); }};
+    if (tested == nullptr || IsBackgroundResource(resource_.qualified())) {
+      watch_ = server->StartServedWatch(resource_, query_.options, loop_, std::move(sink));
+      return;
+    }
+    const bool from_cache = exchange_->request().Query("resourceVersion") == "0";
+    watch_ = StartTestWatch(std::move(tested), server, resource_,
+                            {query_.options, /*served=*/true, from_cache}, loop_, std::move(sink));
   }
 
  private:
@@ -303,7 +312,7 @@ void ApiHandler::Watch(const ExchangePtr& exchange, const Target& target) {
   auto stream =
       std::make_shared<WatchStream>(AnswerInMessages(exchange, form), *target.resource,
                                     *std::move(query), *std::move(format), loop_, fan_out_);
-  stream->Begin(server_);
+  stream->Begin(server_, test_hooks_ == nullptr ? nullptr : test_hooks_->ClientOf(*target.user));
   stream->HeadSoon();
 }
 

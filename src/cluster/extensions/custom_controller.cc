@@ -44,16 +44,16 @@ class CustomController::Face final : public ControllerClient {
 
   absl::StatusOr<std::string> Get(const ObjectRef& object) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    return controller_->objects_->GetJson(object);
+    return controller_->callback_objects_->GetJson(object);
   }
   absl::StatusOr<std::string> List(const ListQuery& query) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    return controller_->objects_->ListJson(query);
+    return controller_->callback_objects_->ListJson(query);
   }
   absl::StatusOr<std::vector<Applied>> Apply(const std::string& manifest,
                                              const std::string& name_space) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    auto applied = controller_->objects_->Apply(manifest, name_space);
+    auto applied = controller_->callback_objects_->Apply(manifest, name_space);
     if (!applied.ok()) return applied;
     for (const Applied& each : *applied) {
       if (each.outcome != Applied::Outcome::kUnchanged) wrote.push_back({"apply", each.object, ""});
@@ -63,29 +63,30 @@ class CustomController::Face final : public ControllerClient {
   absl::StatusOr<std::string> Create(const std::string& manifest,
                                      const std::string& name_space) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    return Noted("create", controller_->objects_->Create(manifest, name_space));
+    return Noted("create", controller_->callback_objects_->Create(manifest, name_space));
   }
   absl::StatusOr<std::string> Update(const std::string& manifest,
                                      const std::string& name_space) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    return Noted("update", controller_->objects_->Update(manifest, name_space, ""));
+    return Noted("update", controller_->callback_objects_->Update(manifest, name_space, ""));
   }
   absl::StatusOr<std::string> UpdateStatus(const std::string& manifest,
                                            const std::string& name_space) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    return Noted("update status", controller_->objects_->Update(manifest, name_space, "status"));
+    return Noted("update status",
+                 controller_->callback_objects_->Update(manifest, name_space, "status"));
   }
   absl::Status Delete(const ObjectRef& object,
                       std::optional<int64_t> grace_period_seconds) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    SKIFF_RETURN_IF_ERROR(controller_->objects_->Delete(object, grace_period_seconds));
+    SKIFF_RETURN_IF_ERROR(controller_->callback_objects_->Delete(object, grace_period_seconds));
     wrote.push_back({"delete", object, ""});
     return absl::OkStatus();
   }
   absl::Status RecordEvent(const ObjectRef& about, const std::string& type,
                            const std::string& reason, const std::string& message) override {
     SKIFF_RETURN_IF_ERROR(Open());
-    SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, controller_->objects_->Get(about));
+    SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, controller_->callback_objects_->Get(about));
     controller_->loop_->Post([controller = controller_, alive = controller_->alive_,
                               object = std::move(object), type, reason, message] {
       if (*alive && !controller->stopped_) {
@@ -327,6 +328,7 @@ void CustomController::OnDone(const std::string& key, Done done) {
     WakeLater(key, std::min(kFirstRetry * (1 << doublings), kLongestRetry));
   }
   Schedule();
+  if (after_call_ != nullptr) after_call_();
 }
 
 void CustomController::WakeLater(const std::string& key, absl::Duration delay) {

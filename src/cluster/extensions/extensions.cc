@@ -101,11 +101,31 @@ absl::StatusOr<std::unique_ptr<HostedControllers>> HostedControllers::Make(
 }
 
 std::unique_ptr<CustomController> HostedControllers::Run(const Hosted& hosted) {
+  ControllerInterceptor* const interceptor = hosted.interceptor;
   auto out = std::make_unique<CustomController>(
-      hosted.definition, client_, loop_, hosted.worker, objects_, &closing_, &calls_,
-      Logger(sink_, hosted.definition.controller.name), metrics_);
+      hosted.definition, interceptor != nullptr ? interceptor->client() : client_, loop_,
+      hosted.worker, objects_, &closing_, &calls_, Logger(sink_, hosted.definition.controller.name),
+      metrics_);
+  if (interceptor != nullptr) out->Intercept(interceptor->objects(), [this] { RestartCrashed(); });
   out->Start();
   return out;
+}
+
+void HostedControllers::Intercept(
+    absl::FunctionRef<ControllerInterceptor*(const std::string& name)> find) {
+  for (Hosted& hosted : hosted_) hosted.interceptor = find(hosted.definition.controller.name);
+}
+
+void HostedControllers::RestartCrashed() {
+  for (Hosted& hosted : hosted_) {
+    if (closing_ || hosted.controller == nullptr || hosted.interceptor == nullptr) continue;
+    if (!hosted.controller->Inspect().in_flight.empty() || !hosted.interceptor->TakeCrash()) {
+      continue;
+    }
+    hosted.controller->Stop();
+    ended_.push_back(std::move(hosted.controller));
+    hosted.controller = Run(hosted);
+  }
 }
 
 void HostedControllers::Adjust() {

@@ -78,6 +78,7 @@ void ApiThreads::Serve(int member, const std::string& address, apiserver::Server
             server, thread.loop.get(), nodes_, metrics_, access_, openapi_);
         handler->SetAddress(address);
         handler->SetExtraRoutes(extra_routes_);
+        handler->SetTestHooks(test_hooks_);
         thread.handlers[member] = std::move(handler);
       }
       done[i].Notify();

@@ -1,0 +1,13 @@
+// Tells a process that is computing, or waiting for a CPU, from one that waits for input or a
+// timer.
+//
+// Threads: any. It reads /proc.
+#pragma once
+
+namespace skiff::cluster {
+
+// Returns whether a thread of the process or of a descendant is runnable or waits for the disk.
+// Returns false if the process cannot be seen.
+bool IsProcessTreeRunning(int pid);
+
+}  // namespace skiff::cluster
