@@ -9,15 +9,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
 #include "api/json_value.h"
+#include "base/list_directory.h"
 #include "base/read_file.h"
 #include "base/status.h"
 #include "cli/test_process.h"
 #include "client/remote/kubeconfig.h"
+#include "cluster/harness/process_activity.h"
 
 namespace skiff::cli {
 namespace {
@@ -65,12 +68,28 @@ absl::StatusOr<std::string> ClientConfigurationLine(const TestCluster& test) {
   return out.ToString();
 }
 
-// A process that was killed stays a zombie until its own parent has collected it.
-bool HasProcessEnded(int pid) {
-  if (kill(pid, 0) != 0 && errno == ESRCH) return true;
-  const std::string stat = ReadFileContents(absl::StrCat("/proc/", pid, "/stat")).value_or("");
-  const size_t end = stat.rfind(") ");
-  return end != std::string::npos && stat[end + 2] == 'Z';
+// Applies a file, or the manifests of a directory in the order of their names.
+absl::Status ApplyTestManifests(Cluster& cluster, const std::string& path) {
+  std::vector<std::string> files = {path};
+  if (std::error_code error; std::filesystem::is_directory(path, error)) {
+    files.clear();
+    for (const std::string& name : ListDirectory(path)) {
+      if (name.ends_with(".yaml") || name.ends_with(".yml") || name.ends_with(".json")) {
+        files.push_back(absl::StrCat(path, "/", name));
+      }
+    }
+    if (files.empty()) return absl::NotFoundError(path + ": it has no .yaml, .yml or .json file");
+    std::ranges::sort(files);
+  }
+  for (const std::string& file : files) {
+    SKIFF_ASSIGN_OR_RETURN(const std::string manifest, ReadFileContents(file));
+    if (const auto applied = cluster.Apply(manifest); !applied.ok()) {
+      return Annotate(applied.status(), file);
+    }
+    // A CustomResourceDefinition is established before the next file uses it.
+    SKIFF_RETURN_IF_ERROR(cluster.Settle(absl::Minutes(1)));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -102,13 +121,8 @@ absl::StatusOr<TestCluster> TestCluster::Open(const TestClusterOptions& options)
   out.signals.Reset(signalfd(-1, &blocked, SFD_CLOEXEC));
   if (!out.signals.valid()) return ErrnoStatus(errno, "signalfd");
   SKIFF_ASSIGN_OR_RETURN(out.cluster, Cluster::Open(SimulatedClusterOptions(options)));
-  for (const std::string& file : options.files) {
-    SKIFF_ASSIGN_OR_RETURN(const std::string manifest, ReadFileContents(file));
-    if (const auto applied = out.cluster->Apply(manifest); !applied.ok()) {
-      return Annotate(applied.status(), file);
-    }
-    // A CustomResourceDefinition is established before the next file uses it.
-    SKIFF_RETURN_IF_ERROR(out.cluster->Settle(absl::Minutes(1)));
+  for (const std::string& path : options.files) {
+    SKIFF_RETURN_IF_ERROR(ApplyTestManifests(*out.cluster, path));
   }
   SKIFF_ASSIGN_OR_RETURN(out.kubeconfig, MemoryFile::Create(out.cluster->kubeconfig()));
   return out;
@@ -123,7 +137,7 @@ int TestCluster::NextSignal(int timeout_ms) const {
 
 absl::Status StartTestCluster(const TestClusterOptions& options, int parent, bool watch_stdin) {
   const int first_parent = getppid();
-  if (parent != 0 && HasProcessEnded(parent)) {
+  if (parent != 0 && cluster::HasProcessEnded(parent)) {
     return absl::NotFoundError(absl::StrCat("--parent: there is no process ", parent));
   }
   // A SIGKILL for the test's process group would leave the temporary directory behind. Only the
@@ -142,7 +156,7 @@ absl::Status StartTestCluster(const TestClusterOptions& options, int parent, boo
   dup2(UniqueFd(open("/dev/null", O_WRONLY | O_CLOEXEC)).get(), STDOUT_FILENO);
   pollfd sources[] = {{test.signals.get(), POLLIN, 0},
                       {watch_stdin ? STDIN_FILENO : -1, POLLIN, 0}};
-  while (parent != 0 ? !HasProcessEnded(parent) : getppid() == first_parent) {
+  while (parent != 0 ? !cluster::HasProcessEnded(parent) : getppid() == first_parent) {
     if (poll(sources, 2, kParentPollMs) <= 0) continue;
     if (sources[0].revents != 0 && test.NextSignal(0) != SIGCHLD) break;
     char ignored[512];

@@ -189,7 +189,7 @@ void AddTestClusterOptions(CLI::App* command, TestClusterOptions* options) {
           ->allow_extra_args(false),
       command->add_flag("--no-workload-controllers", options->no_workload_controllers,
                         "Leave the pods and status of Deployments, Jobs and the like to the test"),
-      command->add_option("-f,--filename", options->files, "A manifest to apply first")
+      command->add_option("-f,--filename", options->files, "A manifest or directory to apply first")
           ->allow_extra_args(false),
       command->add_flag("--auto-complete", options->auto_complete,
                         "Simulated init containers, Jobs and hooks end by themselves"),

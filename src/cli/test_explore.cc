@@ -143,7 +143,6 @@ class ExploreCommand {
     plan.Member("ignore") = cluster::JsonStringArray(options_.ignore);
     plan.Member("replay") = JsonValue::String(options_.replay);
     plan.Member("replayCommand") = JsonValue::String(replay);
-    settings_ = std::move(settings);
     return Call("POST", "/exploration", plan).status();
   }
 
@@ -182,8 +181,9 @@ class ExploreCommand {
     program_ = {};
     SKIFF_RETURN_IF_ERROR(Call("POST", absl::StrCat(kExploredClient, "/restart")).status());
     SKIFF_ASSIGN_OR_RETURN(program_, Spawn(options_.program, kubeconfig_.path));
-    settings_.Member("pid") = JsonValue::Number(program_.process->pid());
-    return Call("PUT", kExploredClient, settings_).status();
+    JsonValue settings = JsonValue::Object();
+    settings.Member("pid") = JsonValue::Number(program_.process->pid());
+    return Call("PUT", kExploredClient, settings).status();
   }
 
   // Restarts the program if it has crashed or exited.
@@ -195,9 +195,7 @@ class ExploreCommand {
     if (exits_left_-- > 0) return StartProgram();
     program_failure_ = program_.Failure("the program");
     program_ = {};
-    JsonValue no_wait = JsonValue::Object();
-    no_wait.Member("startSeconds") = JsonValue::Number(0);
-    return Call("PUT", kExploredClient, no_wait).status();
+    return absl::OkStatus();
   }
 
   absl::Status SuperviseUntil(absl::FunctionRef<bool()> done) {
@@ -241,7 +239,6 @@ class ExploreCommand {
   const TestCluster test_;
   absl::Duration timeout_;
   JsonValue settle_ = JsonValue::Object();  // The body of POST /settle.
-  JsonValue settings_;                      // The body of PUT /clients/program.
   MemoryFile kubeconfig_;                   // The program's.
   CapturedCommand program_;
   int exits_left_ = 0;

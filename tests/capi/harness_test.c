@@ -38,6 +38,24 @@ TEST(TimeIsTheTestsToAdvance) {
   OK(skiff_cluster_close(&cluster, 1, &error));
 }
 
+TEST(TheTestControlApiIsOptIn) {
+  skiff_cluster* cluster = open_virtual(1);
+  FAILS(SKIFF_CONFLICT, "test_api",
+        skiff_test_request(cluster, "POST", "/settle", NULL, NULL, &error));
+  OK(skiff_cluster_close(&cluster, 1, &error));
+  skiff_options* options = skiff_options_new();
+  skiff_options_set_runtime(options, "fake");
+  skiff_options_set_test_api(options, 1);
+  OK(skiff_cluster_open(options, &cluster, &error));
+  skiff_options_free(&options);
+  char* json = NULL;
+  OK(skiff_test_request(cluster, "POST", "/save", "{\"name\":\"empty\"}", &json, &error));
+  CHECK(holds(json, "\"name\":\"empty\""));
+  skiff_string_free(json);
+  FAILS(SKIFF_NOT_FOUND, "no route", skiff_test_request(cluster, "GET", "/x", NULL, NULL, &error));
+  OK(skiff_cluster_close(&cluster, 1, &error));
+}
+
 TEST(FaultsAreTextsThatAreChecked) {
   skiff_cluster* cluster = open_virtual(1);
   OK(skiff_inject_fault(cluster, "{\"kind\":\"fillNode\",\"node\":\"node-0\"}", &error));

@@ -152,10 +152,12 @@ bool TestClient::Rewind() {
 
 // ---- activity -----------------------------------------------------------------------------------
 
-std::string TestClient::Busy(bool supervised) const {
+std::string TestClient::Busy(bool supervised, bool exited) const {
   MutexLock lock(&mutex_);
   if (state_.crashed) return supervised ? "has crashed and was not restarted" : "";
-  return stopped_ ? "" : activity_.Busy(Now(), settings_);
+  ClientSettings limits = settings_;
+  if (exited) limits.start = absl::ZeroDuration();
+  return stopped_ ? "" : activity_.Busy(Now(), limits);
 }
 
 absl::Duration TestClient::SilentFor() const {

@@ -55,7 +55,8 @@ class TestClient : public std::enable_shared_from_this<TestClient> {
   // Held events have no time limit while the test waits for the cluster to settle.
   void SetSettling(bool settling);
   // See ClientActivity. A crashed client is busy if it is `supervised`, and so will be restarted.
-  std::string Busy(bool supervised) const;
+  // One that has `exited` is not starting any more.
+  std::string Busy(bool supervised, bool exited) const;
   absl::Duration SilentFor() const;
   void Touch();
   void MarkIdle();

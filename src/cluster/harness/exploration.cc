@@ -105,8 +105,8 @@ absl::StatusOr<JsonValue> Exploration::Next() {
   SKIFF_RETURN_IF_ERROR(broken_);
   if (running_) return absl::FailedPreconditionError("the current run has not been finished");
   const bool undisturbed = finished_ < kUndisturbedRuns;
-  const bool spent =
-      options_.budget > absl::ZeroDuration() && clients_.Now() - began_ >= options_.budget;
+  const bool spent = !options_.replay && options_.budget > absl::ZeroDuration() &&
+                     clients_.Now() - began_ >= options_.budget;
   const bool done = !undisturbed && (spent || explored() == points_.size());
   JsonValue out = JsonValue::Object();
   out.Member("done") = JsonValue::Bool(done);
@@ -298,6 +298,10 @@ std::string Exploration::Describe(const Finding& finding) const {
                       indented(finding.differences), "Replay: ", ReplayCommand(finding), "\n");
 }
 
+bool Exploration::ReplayMissed() const {
+  return options_.replay && (counts_.contains("not-reached") || counts_.contains("inconclusive"));
+}
+
 std::string Exploration::Summary() const {
   std::string out = absl::StrFormat("Explored %d of %d points in %.1f s", explored(),
                                     points_.size(), absl::ToDoubleSeconds(elapsed_));
@@ -307,6 +311,10 @@ std::string Exploration::Summary() const {
     absl::StrAppend(&out, std::exchange(separator, ", "), count, " ", outcome);
   }
   out += ".\n";
+  if (ReplayMissed()) {
+    absl::StrAppend(&out, "The replay proves nothing: the run did not reach ",
+                    options_.replay->ToString(), ", or its scenario failed while it lasted.\n");
+  }
   if (explored() < points_.size()) {
     absl::StrAppend(&out, points_.size() - explored(),
                     " points were not explored; a larger time budget covers more.\n");
@@ -333,7 +341,7 @@ JsonValue Exploration::Report() const {
   }
   JsonValue out = JsonValue::Object();
   const bool has_reference = finished_ >= kUndisturbedRuns;
-  out.Member("passed") = JsonValue::Bool(has_reference && findings_.empty());
+  out.Member("passed") = JsonValue::Bool(has_reference && findings_.empty() && !ReplayMissed());
   out.Member("complete") = JsonValue::Bool(has_reference && explored() == points_.size());
   out.Member("runs") = CountValue(finished_);
   out.Member("points") = CountValue(points_.size());

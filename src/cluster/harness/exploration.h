@@ -71,6 +71,7 @@ class Exploration {
   absl::StatusOr<std::string> FinishDisturbed(const std::string& error, bool was_behind);
   std::string ReplayCommand(const Finding& finding) const;
   std::string Describe(const Finding& finding) const;
+  bool ReplayMissed() const;
   std::string Summary() const;
   size_t explored() const;
 

@@ -1,5 +1,7 @@
 #include "cluster/harness/process_activity.h"
 
+#include <signal.h>
+
 #include <string>
 #include <vector>
 
@@ -9,6 +11,16 @@
 #include "base/read_file.h"
 
 namespace skiff::cluster {
+namespace {
+
+// The file is "PID (NAME) STATE ...", and the name may contain parentheses (proc_pid_stat(5)).
+char SchedulerStateOf(const std::string& directory) {
+  const std::string stat = ReadFileContents(directory + "/stat").value_or("");
+  const size_t end = stat.rfind(") ");
+  return end == std::string::npos ? '?' : stat[end + 2];
+}
+
+}  // namespace
 
 bool IsProcessTreeRunning(int pid) {
   std::vector<std::string> pending = {absl::StrCat(pid)};
@@ -16,10 +28,8 @@ bool IsProcessTreeRunning(int pid) {
     const std::string tasks = absl::StrCat("/proc/", pending.back(), "/task/");
     pending.pop_back();
     for (const std::string& task : ListDirectory(tasks)) {
-      // "PID (NAME) STATE ...", where the name may contain parentheses (proc_pid_stat(5)).
-      const std::string stat = ReadFileContents(tasks + task + "/stat").value_or("");
-      const size_t end = stat.rfind(") ");
-      if (end != std::string::npos && (stat[end + 2] == 'R' || stat[end + 2] == 'D')) return true;
+      const char state = SchedulerStateOf(tasks + task);
+      if (state == 'R' || state == 'D') return true;
       const std::string children = ReadFileContents(tasks + task + "/children").value_or("");
       for (const absl::string_view child : absl::StrSplit(children, ' ', absl::SkipWhitespace())) {
         pending.emplace_back(child);
@@ -27,6 +37,11 @@ bool IsProcessTreeRunning(int pid) {
     }
   }
   return false;
+}
+
+bool HasProcessEnded(int pid) {
+  return (kill(pid, 0) != 0 && errno == ESRCH) ||
+         SchedulerStateOf(absl::StrCat("/proc/", pid)) == 'Z';
 }
 
 }  // namespace skiff::cluster

@@ -10,4 +10,7 @@ namespace skiff::cluster {
 // Returns false if the process cannot be seen.
 bool IsProcessTreeRunning(int pid);
 
+// Returns whether the process has exited, even if its parent has not collected it yet.
+bool HasProcessEnded(int pid);
+
 }  // namespace skiff::cluster

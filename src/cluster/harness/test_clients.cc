@@ -28,8 +28,8 @@ bool IsClientName(const std::string& name) {
 
 // Returns what a client in another process is doing, or nothing if it appears to be idle.
 std::string ProcessActivity(const apiserver::TestClient& client, bool supervised) {
-  std::string busy = client.Busy(supervised);
   const int pid = client.settings().pid;
+  std::string busy = client.Busy(supervised, /*exited=*/pid > 0 && HasProcessEnded(pid));
   if (busy.empty() && pid > 0 && client.SilentFor() < kLongestSilentWork &&
       IsProcessTreeRunning(pid)) {
     busy = "is running";
