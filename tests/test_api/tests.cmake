@@ -1,0 +1,1 @@
+skiff_script_tests(test_api SKIP_RETURN_CODE 77)
