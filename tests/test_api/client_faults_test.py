@@ -6,7 +6,7 @@ import sys
 import unittest
 
 from api_client import CONTROL, MAPS, Api, config_map, start
-from support import main
+from support import eventually, main
 
 
 class ClientFaultsTest(unittest.TestCase):
@@ -156,7 +156,7 @@ class ClientFaultsTest(unittest.TestCase):
         with subprocess.Popen([sys.executable, "-c", "while True: pass"]) as program:
             try:
                 self.admin.control("/clients/op", "PUT", pid=program.pid)
-                self.assertIn('the client "op" is running', why_busy())
+                eventually(lambda: 'the client "op" is running' in why_busy())
             finally:
                 program.kill()
         self.admin.control("/settle")

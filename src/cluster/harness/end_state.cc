@@ -292,7 +292,9 @@ std::vector<ObjectDifference> CompareEndStates(const EndState& expected, const E
     out.push_back({key, 0, objects.size()});
   }
   // Missing and surplus objects usually explain the differing fields.
-  std::ranges::stable_partition(out, [](const auto& one) { return one.fields.empty(); });
+  std::sort(out.begin(), out.end(), [](const ObjectDifference& a, const ObjectDifference& b) {
+    return a.fields.empty() != b.fields.empty() ? a.fields.empty() : a.key < b.key;
+  });
   return out;
 }
 
