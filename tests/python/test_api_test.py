@@ -60,7 +60,8 @@ def generate_child(api, parent):
     """Creates a child unless its cache shows one, and notes in the parent that it has run."""
     if not api.list("secrets", labels="child"):
         api.create(secret(generateName="child-", labels={"child": ""}))
-    api.apply(config_map(parent["data"], name="parent", labels={"parent": "seen"}))
+    parent["metadata"]["labels"]["parent"] = "seen"
+    api.update(parent)
 
 
 class ExplorationTest(unittest.TestCase):

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "api/errors.h"
 #include "api/time.h"
 #include "apiserver/http/answer.h"
 #include "base/status.h"
@@ -110,6 +111,10 @@ bool TestApi::Serve(const std::shared_ptr<http::Exchange>& exchange, const apise
   Executor::Task work = [cluster = parts_.cluster, exchange, loop, method = request.method,
                          path = std::string(path), body = request.body]() mutable {
     auto result = cluster->TestRequest(method, path, body);
+    // Without a reason of its own, a timeout would be sent as 500.
+    if (absl::IsDeadlineExceeded(result.status())) {
+      result = api::ServerTimeout(result.status().message());
+    }
     loop->Post([exchange = std::move(exchange), result = std::move(result)] {
       if (!result.ok()) return apiserver::http::SendError(*exchange, result.status());
       apiserver::http::SendJson(*exchange, 200, *result + "\n");
