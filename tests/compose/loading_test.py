@@ -151,8 +151,8 @@ class Loading(unittest.TestCase):
 
     def test_thousands_of_includes_are_within_the_limits(self):
         files = {f"{i}.yaml": f"volumes: {{v{i}: }}" for i in range(3000)}
-        self.assertEqual(
-            self.images(files | {"compose.yaml": f"include: [{', '.join(files)}]\n{BASE}"}), ["app"])
+        text = f"include: [{', '.join(files)}]\n{BASE}"
+        self.assertEqual(self.images(files | {"compose.yaml": text}), ["app"])
 
     def test_errors(self):
         self.assert_refused({"compose.yaml": BASE, ".env": "A=1\n\u201cB\u201d=2"},
