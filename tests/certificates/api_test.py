@@ -29,7 +29,8 @@ class CertificateApi(unittest.TestCase):
         cls.admin = cls.server.api
         worker = simulated_worker(directory, "mine", cls.addClassCleanup, "127.0.0.2")
         cls.node = Api(cls.server.address, worker.join(cls.server).pem())
-        cls.signer, cls.stub, cls.numbers = Signer(directory, "ca"), stub_request(), itertools.count()
+        cls.signer, cls.stub = Signer(directory, "ca"), stub_request()
+        cls.numbers = itertools.count()
 
     def rejected(self, code, text, method, path, body=None, api=None):
         status, answer = (api or self.admin).ask(method, path, body)
@@ -43,7 +44,8 @@ class CertificateApi(unittest.TestCase):
             "stubPKCS10Request": self.stub, **spec}}
 
     def created(self, **spec):
-        return f"{REQUESTS}/{self.admin.call('POST', REQUESTS, self.request(**spec))['metadata']['name']}"
+        made = self.admin.call("POST", REQUESTS, self.request(**spec))
+        return f"{REQUESTS}/{made['metadata']['name']}"
 
     def account(self, name, signer_verb, signer):
         """A user who may write both kinds, and has one right on a signer."""
@@ -83,7 +85,8 @@ class CertificateApi(unittest.TestCase):
         self.rejected(422, "field is immutable", "PATCH", f"{BUNDLES}/{name}",
                       {"spec": {"signerName": SIGNER}})
         self.assertEqual(
-            self.table("clustertrustbundles", "--field-selector=spec.signerName=example.com/listed"),
+            self.table("clustertrustbundles",
+                       "--field-selector=spec.signerName=example.com/listed"),
             [["NAME", "SIGNERNAME"], [name, "example.com/listed"]])
 
     def test_a_signers_bundle_needs_the_right_to_attest(self):
@@ -146,12 +149,14 @@ class CertificateApi(unittest.TestCase):
     def test_projections_are_validated(self):
         for text, source in (
                 ("either name or signerName", {"clusterTrustBundle": {"path": "t"}}),
-                ("only one of", {"clusterTrustBundle": {"path": "t", "name": "a", "signerName": SIGNER}}),
+                ("only one of",
+                 {"clusterTrustBundle": {"path": "t", "name": "a", "signerName": SIGNER}}),
                 ("path: Required", {"clusterTrustBundle": {"name": "a"}}),
                 ("keyType: Unsupported", {"podCertificate": {**CERTIFICATE, "keyType": "DSA"}}),
                 ("at least one of", {"podCertificate": {**CERTIFICATE, "keyPath": ""}}),
                 ("must not contain '..'", {"podCertificate": {**CERTIFICATE, "keyPath": "../k"}}),
-                ("duplicate paths", {"podCertificate": {**CERTIFICATE, "certificateChainPath": "key"}})):
+                ("duplicate paths",
+                 {"podCertificate": {**CERTIFICATE, "certificateChainPath": "key"}})):
             self.rejected(422, text, "POST", PODS, projecting("bad", "mine", source))
 
     def test_a_node_requests_only_what_its_pods_project(self):

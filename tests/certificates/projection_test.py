@@ -31,7 +31,8 @@ class Projections(unittest.TestCase):
         machine.launch = lambda *words: setattr(machine, "process", support.Daemon(
             *words, "--data-dir", machine.data, host=machine.host, log=f"{machine.data}.log",
             env=dict(os.environ, HOME=str(cls.directory)),
-            prefix=["env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME_TIMESTAMP_FILE={cls.directory}/clock",
+            prefix=["env", f"LD_PRELOAD={FAKETIME}",
+                    f"FAKETIME_TIMESTAMP_FILE={cls.directory}/clock",
                     "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1",
                     "FAKETIME_FORCE_MONOTONIC_FIX=0"]))
 
@@ -67,7 +68,8 @@ class Projections(unittest.TestCase):
                                    if not request["status"].get("conditions")])[0]
 
     def answer(self, request, status):
-        self.api.call("PATCH", f"{REQUESTS}/{request['metadata']['name']}/status", {"status": status})
+        self.api.call("PATCH", f"{REQUESTS}/{request['metadata']['name']}/status",
+                      {"status": status})
 
     def issue(self, name, volume):
         """Answers the pod's next request, and returns the key that the pod then has."""
@@ -90,13 +92,16 @@ class Projections(unittest.TestCase):
             {"path": "live", "signerName": SIGNER, "labelSelector": {"matchLabels": {"live": "y"}}},
             {"path": "named", "name": "later", "optional": True})))
         eventually(lambda: "matched zero ClusterTrustBundles" in self.events("trusting"))
-        self.api.call("POST", BUNDLES, bundle("example.com:other:a", two, "example.com/other", live="y"))
-        self.api.call("POST", BUNDLES, bundle("example.com:pods:a", "A comment.\n" + one, SIGNER, live="y"))
+        self.api.call("POST", BUNDLES,
+                      bundle("example.com:other:a", two, "example.com/other", live="y"))
+        self.api.call("POST", BUNDLES,
+                      bundle("example.com:pods:a", "A comment.\n" + one, SIGNER, live="y"))
         self.api.call("POST", BUNDLES, bundle("example.com:pods:b", one + two, SIGNER))
         eventually(lambda: self.api.get(f"{PODS}/trusting")["status"]["phase"], "Running")
         eventually(lambda: self.api.get(f"{PODS}/trusting/log").split(), ["live", "named"])
         self.assertEqual([(volume / name).read_text() for name in ("live", "named")], [one, ""])
-        self.api.call("PATCH", f"{BUNDLES}/example.com:pods:b", {"metadata": {"labels": {"live": "y"}}})
+        self.api.call("PATCH", f"{BUNDLES}/example.com:pods:b",
+                      {"metadata": {"labels": {"live": "y"}}})
         self.api.call("POST", BUNDLES, bundle("later", two))
         eventually(lambda: [(volume / name).read_text() for name in ("live", "named")],
                    [one + two, two])

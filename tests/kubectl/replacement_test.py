@@ -10,15 +10,16 @@ from support.machines import PODS, Server
 
 class Replacement(unittest.TestCase):
     def test_the_pod_stays_ready_and_the_exit_is_kept(self):
-        api = Server(temporary_directory(self.addCleanup), "s", self.addCleanup, "--runtime", "fake",
-                     "--nodes", "1").start().api
+        api = Server(temporary_directory(self.addCleanup), "s", self.addCleanup,
+                     "--runtime", "fake", "--nodes", "1").start().api
         api.call("POST", PODS, image.pod("p"))
         eventually(lambda: api.phase("p"), "Running")
         pod = api.get(f"{PODS}/p")
         pod["spec"]["containers"][0]["image"] = image.SAME_IMAGE
         since = pod["metadata"].pop("resourceVersion")
         api.call("PUT", f"{PODS}/p", pod)
-        eventually(lambda: api.get(f"{PODS}/p")["status"]["containerStatuses"][0]["restartCount"], 1)
+        eventually(lambda: api.get(f"{PODS}/p")["status"]["containerStatuses"][0]["restartCount"],
+                   1)
         history = api.get(f"{PODS}?watch=1&timeoutSeconds=1&resourceVersion={since}")
         statuses = [json.loads(line)["object"]["status"]["containerStatuses"][0]
                     for line in history.splitlines()]

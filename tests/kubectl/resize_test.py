@@ -59,10 +59,12 @@ class Resize(KubectlTest):
         resize("128Mi")
         limit = self.kubectl("exec", "early", "-c", "init", "--", "sh", "-c", LIMIT)[0]
         self.assertEqual(int(limit), 128 << 20)
-        self.kubectl("exec", "early", "-c", "init", "--", "sh", "-c", "(sleep 1; : >/tmp/done) >&- 2>&- &")
+        self.kubectl("exec", "early", "-c", "init", "--", "sh", "-c",
+                     "(sleep 1; : >/tmp/done) >&- 2>&- &")
         self.kubectl("wait", "pod/early", "--for", "condition=Ready")
         resize("96Mi")
-        eventually(lambda: self.kubectl("events", "--for", "pod/early")[0].count("ResizeCompleted"), 2)
+        eventually(lambda: self.kubectl("events", "--for", "pod/early")[0].count("ResizeCompleted"),
+                   2)
 
     def test_an_editor_changes_them(self):
         self.create(sized("edited"))

@@ -175,7 +175,8 @@ class Containers(Case):
         self.open()
         for kind, expected in ("Default", "masked"), ("Unmasked", "open"):
             self.assertEqual(self.output(
-                kind.lower(), "grep -q ' /proc/interrupts ' /proc/mounts && echo masked || echo open",
+                kind.lower(),
+                "grep -q ' /proc/interrupts ' /proc/mounts && echo masked || echo open",
                 {"securityContext": {"procMount": kind}}, hostUsers=False).strip(), expected)
 
     def test_volumes(self):
