@@ -62,7 +62,7 @@ class FixtureTest(unittest.TestCase):
                     scenario(cluster)
                 assert not skiff_explore(slowly, controller=copies, budget=0.01).complete
             """, "-v")
-        self.assertRegex(output, r"\[3/\d+\] crash:1: same")
+        self.assertRegex(output, r"\[\d/6\] crash:1: same")
         self.assertIn("the exploration is incomplete", output)
         self.assertIn("2 passed, 1 warning", output)
 

@@ -105,11 +105,12 @@ def explore(scenario: Callable[[Cluster], object], *,
         cluster.test_request("POST", "/exploration", _without_none(plan))
         outcomes = _run_all(cluster, client, scenario, show)
         result = cluster.test_request("GET", "/exploration")
-    show(result["summary"])
+    summary = result["summary"].strip()
+    show(summary)
     findings = [Finding(each["point"], each["outcome"], each["report"])
                 for each in result["findings"]]
     return Exploration(result["passed"], result["complete"], result["runs"], outcomes, findings,
-                       result["summary"], result["report"])
+                       summary, result["report"])
 
 
 def _without_none(fields: Mapping[str, Any]) -> dict[str, Any]:
