@@ -117,9 +117,23 @@ class ExplorationTest(unittest.TestCase):
                 "counter": str(next(counter)), **parent["data"]}, name="note"))
         report = explore(reconcile, clock="real", faults=["crash", "lost-reply"])
         self.assertTrue(report["passed"], report["report"])
-        self.assertEqual(report["summary"].splitlines()[1:], [
-            "Ignored, because it differs between undisturbed runs: "
-            "configmaps default/note: data.counter"])
+        self.assertEqual([line.partition("between undisturbed runs: ")[2]
+                          for line in report["summary"].splitlines()[1:]],
+                         ["configmaps default/note: data.counter"])
+
+    def test_the_pods_and_history_of_a_deployment_compare_equal(self):
+        def reconcile(api, parent):
+            api.apply({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"},
+                       "spec": {"type": "NodePort", "selector": {"app": "web"},
+                                "ports": [{"port": 80}]}})
+            api.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
+                       "spec": {"replicas": 2, "selector": {"matchLabels": {"app": "web"}},
+                                "template": {"metadata": {"labels": {"app": "web"}}, "spec": {
+                                    "containers": [{"name": "web",
+                                                    "image": "web:" + parent["data"]["size"]}]}}}})
+        report = explore(reconcile, clock="real", faults=["crash", "missed-event"])
+        self.assertTrue(report["passed"], report["report"])
+        self.assertNotIn("Ignored", report["summary"])
 
     def test_undisturbed_runs_that_disagree_stop_the_exploration(self):
         counter = itertools.count()

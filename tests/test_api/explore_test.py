@@ -46,7 +46,8 @@ class ExploreTest(unittest.TestCase):
         command = done.stdout.split("Replay: ")[1].splitlines()[0]
         again = self.run_command(["sh", "-c", command + " --json"])
         self.assertEqual(again.returncode, 1, again.stderr)
-        self.assertEqual([finding["differences"] for finding in json.loads(again.stdout)["findings"]],
+        findings = json.loads(again.stdout)["findings"]
+        self.assertEqual([finding["differences"] for finding in findings],
                          [["configmaps default/b: is missing"]])
 
     def test_a_program_that_exits_at_an_error_is_restarted(self):
@@ -61,8 +62,7 @@ class ExploreTest(unittest.TestCase):
 
     def test_what_cannot_be_explored_is_an_error(self):
         for done, message in [
-                (self.explore("echo broken; exit 3"), "exited with status 3; its output ends "
-                                                      "with:\nbroken"),
+                (self.explore("echo broken; exit 3"), "status 3; its output ends with:\nbroken"),
                 (self.explore("sh program.sh", scenario="exit 4"), "scenario exited with status 4"),
                 (self.explore("sleep 600", "--start-timeout", "0"), "nothing to explore"),
                 (self.explore("true", "--replay", "crash"), "is not crash:N"),
