@@ -26,6 +26,8 @@ constexpr absl::Duration kLongestElection = absl::Seconds(10);
 constexpr size_t kMostTold = 10;
 // Whose looks at nodes follow the nodes' heartbeats.
 constexpr char kNodeController[] = "node-controller";
+// It polls metrics, so only its writes show that something has changed.
+constexpr char kAutoscalerController[] = "horizontal-pod-autoscaler";
 constexpr char kHeartbeats[] = "coordination.k8s.io/leases/kube-node-lease/";
 
 // Null if the reason is none of these.
@@ -336,6 +338,7 @@ absl::Status Harness::AssertIdle(absl::Duration span) {
   for (const auto& [name, count] : Reconciles()) {
     const auto it = before.find(name);
     const uint64_t known = it == before.end() ? 0 : it->second;
+    if (name == kAutoscalerController) continue;
     if (count > known) moved.push_back(absl::StrCat(count - known, " reconciles of ", name));
   }
   if (moved.empty()) return absl::OkStatus();
