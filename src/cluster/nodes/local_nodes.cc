@@ -19,9 +19,24 @@
 namespace skiff::cluster {
 namespace {
 
+int NodeSubnetsIn(const Subnet& range) { return 1 << (24 - range.length); }
+
 // Of simulated pods, which no machine's links know.
-std::string SimulatedSubnet(int index) {
-  return absl::StrFormat("10.%d.%d.0/24", (128 + index / 256) % 256, index % 256);
+std::string SimulatedSubnet(const LocalNodesOptions& options, int index) {
+  const auto range = Subnet::Parse(options.network.cluster_cidr);
+  if (!range.ok()) return absl::StrFormat("10.%d.%d.0/24", (128 + index / 256) % 256, index % 256);
+  // Real nodes of other processes lease their subnets from the start of the range.
+  const bool from_end = !options.prefix.empty() || !options.worker_name.empty();
+  const int place = from_end ? NodeSubnetsIn(*range) - 1 - index : index;
+  return Subnet{range->base + (static_cast<uint32_t>(place) << 8), 24}.ToString();
+}
+
+absl::Status CheckSimulatedSubnets(const LocalNodesOptions& options) {
+  const auto range = Subnet::Parse(options.network.cluster_cidr);
+  if (!range.ok() || options.count <= NodeSubnetsIn(*range)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "option nodes: each of the ", options.count, " nodes needs a /24, and cluster_cidr ",
+      range->ToString(), " has ", NodeSubnetsIn(*range), "; choose a larger range"));
 }
 
 // The actions of a lightweight node take less time than a change of threads.
@@ -84,6 +99,7 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
     return absl::InvalidArgumentError(
         "option devices: this process runs no node that could offer them; give it one (--nodes 1)");
   }
+  if (!IsReal(out->options_.runtime)) SKIFF_RETURN_IF_ERROR(CheckSimulatedSubnets(out->options_));
   SKIFF_RETURN_IF_ERROR(out->stop_wait_.ReadLimit());
   SKIFF_ASSIGN_OR_RETURN(out->devices_, node::ReadDevicesFile(out->options_.devices_file));
   SKIFF_ASSIGN_OR_RETURN(out->eviction_thresholds_,
@@ -120,6 +136,7 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   }
   if (index == 0) node.devices = devices_;
   node.lightweight = options_.lightweight;
+  node.pod_rules = options_.pod_rules;
   node.labels = options_.labels;
   node.annotations = options_.annotations;
   node.state_dir = absl::StrCat(options_.home, "/nodes/", node.name);
@@ -135,7 +152,7 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.eviction_thresholds = eviction_thresholds_;
   node.strict = options_.strict;
   node.limitation_log = options_.limitation_log;
-  if (!IsReal(options_.runtime)) node.pod_cidr = SimulatedSubnet(index);
+  if (!IsReal(options_.runtime)) node.pod_cidr = SimulatedSubnet(options_, index);
   return node;
 }
 
