@@ -6,6 +6,7 @@
 #include "cluster/data_dir_mount.h"
 #include "cluster/extensions/custom_admission.h"
 #include "cluster/extensions/custom_scheduler.h"
+#include "cluster/harness/auto_advance.h"
 #include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
 #include "cluster/option_checks.h"
@@ -17,6 +18,8 @@ namespace skiff::cluster {
 
 absl::Status LocalCluster::Start() {
   SKIFF_RETURN_IF_ERROR(CheckOptions(options_));
+  SKIFF_ASSIGN_OR_RETURN(const auto pod_rules,
+                         node::PodRules::Load(options_.pod_rules, options_.auto_complete));
   const auto armed = std::make_shared<std::atomic<bool>>(false);
   SKIFF_ASSIGN_OR_RETURN(apiserver::AdmissionPlugins hooks,
                          HostedAdmission(options_.extensions.admission, armed));
@@ -36,6 +39,7 @@ absl::Status LocalCluster::Start() {
   if (options_.member.has_value()) nodes.prefix = options_.member->name + "-";
   nodes.runtime = options_.runtime;
   nodes.lightweight = options_.lightweight_nodes;
+  nodes.pod_rules = pod_rules;
   nodes.home = home_->path();
   nodes.custom_runtimes = options_.extensions.runtimes;
   nodes.api_in_pods = api_in_pods_;
@@ -71,6 +75,10 @@ absl::Status LocalCluster::Start() {
   const absl::Status ready = AwaitReadyNodes();
   if (!options_.member.has_value() || !absl::IsUnavailable(ready)) SKIFF_RETURN_IF_ERROR(ready);
   if (!settles) StartControllers();
+  if (options_.auto_advance) {
+    auto_advance_ = std::make_shared<AutoAdvance>(AutoAdvance::Parts{
+        virtual_time_, control_plane_.get(), nodes_.get(), &harness_->calls(), pod_rules});
+  }
   return absl::OkStatus();
 }
 
@@ -140,8 +148,13 @@ absl::Status LocalCluster::OpenControlPlane(apiserver::AdmissionPlugins plugins)
   plane.plugins = std::move(plugins);
   SKIFF_ASSIGN_OR_RETURN(plane.tokens, MakeTokens());
   if (!authority_.key_pem.empty()) {
-    plane.sign_for_client = [authority = authority_](absl::string_view request_pem,
-                                                     const ClientValidity& validity) {
+    const Clock* const ahead = options_.auto_advance ? &loops_->clock() : nullptr;
+    plane.sign_for_client = [authority = authority_, ahead](absl::string_view request_pem,
+                                                            ClientValidity validity) {
+      // TLS checks a certificate by the machine's clock.
+      const absl::Duration lead = ahead ? ahead->Now() - SystemClock().Now() : absl::ZeroDuration();
+      validity.from -= lead;
+      validity.until -= lead;
       return SignClientRequest(authority, request_pem, validity);
     };
   }
@@ -157,8 +170,12 @@ absl::Status LocalCluster::OpenControlPlane(apiserver::AdmissionPlugins plugins)
 
 // Where others may come, or come back, their tokens and certificates follow from what is kept.
 absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::MakeTokens() {
+  const auto timed = [this](std::shared_ptr<apiserver::AccountTokens> tokens) {
+    if (options_.auto_advance) tokens->UseMachineClock();
+    return std::shared_ptr<const apiserver::AccountTokens>(std::move(tokens));
+  };
   if (options_.listen.empty() && options_.data_dir.empty()) {
-    return std::make_shared<const apiserver::AccountTokens>(network_.TokenIssuer());
+    return timed(std::make_shared<apiserver::AccountTokens>(network_.TokenIssuer()));
   }
   const bool derived = identity_ && datastore_ == nullptr;
   // A cluster for one test does not wait for the disk to store an authority that nobody reads.
@@ -172,9 +189,9 @@ absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::Ma
     SKIFF_ASSIGN_OR_RETURN(const ListenAddress where, ParseListen(options_.listen));
     api_in_pods_ = !where.in_the_clear;
   }
-  return std::make_shared<const apiserver::AccountTokens>(
+  return timed(std::make_shared<apiserver::AccountTokens>(
       overrides_.token_key.value_or(std::move(key)), api_in_pods_ ? authority_.certificate_pem : "",
-      overrides_.token_issuer.value_or(network_.TokenIssuer()));
+      overrides_.token_issuer.value_or(network_.TokenIssuer())));
 }
 
 // On a virtual clock, the host's calls use this client. With several members in real time, it
@@ -306,10 +323,12 @@ client::Client* LocalCluster::client() {
 }
 
 absl::Status LocalCluster::MakeLoops() {
-  SKIFF_RETURN_IF_ERROR(CheckDescriptors(options_.clock == ClockKind::kVirtual));
+  SKIFF_RETURN_IF_ERROR(
+      CheckDescriptors(options_.clock == ClockKind::kVirtual && !options_.auto_advance));
   if (options_.clock == ClockKind::kVirtual) {
     seed_ = options_.seed.has_value() ? *options_.seed : Rng::FromSystem().Next();
-    auto time = std::make_unique<VirtualTime>(seed_, options_.permute_order);
+    auto time = std::make_unique<VirtualTime>(seed_, options_.permute_order, /*paced=*/false,
+                                              /*starts_now=*/options_.auto_advance);
     virtual_time_ = time.get();
     loops_ = std::move(time);
   } else {

@@ -63,11 +63,22 @@ absl::Status CheckNodeCount(const ClusterOptions& options) {
       light || options.nodes < 0 ? "" : "; lightweight_nodes allows 50000 simulated ones"));
 }
 
+absl::Status CheckAutoAdvance(const ClusterOptions& options) {
+  if (!options.auto_advance) return absl::OkStatus();
+  if (options.runtime != RuntimeKind::kFake || !options.extensions.runtimes.empty()) {
+    return absl::InvalidArgumentError(
+        "option auto_advance: it needs the runtime fake, without runtimes of your own");
+  }
+  if (options.clock == ClockKind::kVirtual && options.members == 1) return absl::OkStatus();
+  return absl::InvalidArgumentError("option auto_advance: it needs a virtual clock and one member");
+}
+
 }  // namespace
 
 absl::Status CheckOptions(const ClusterOptions& options) {
   SKIFF_RETURN_IF_ERROR(node::ParseEvictionThresholds(options.eviction_hard).status());
   SKIFF_RETURN_IF_ERROR(CheckAudit(options.audit));
+  SKIFF_RETURN_IF_ERROR(CheckAutoAdvance(options));
   if (!options.datastore.endpoints.empty() &&
       (options.data_dir.empty() || options.clock == ClockKind::kVirtual)) {
     return absl::InvalidArgumentError(

@@ -10,102 +10,19 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "api/codec.h"
-#include "api/json_value.h"
 #include "api/pod_resources.h"
 #include "api/validation/names.h"
-#include "api/yaml_tree.h"
-#include "base/read_file.h"
 #include "base/status.h"
-#include "runtime/linux/mounts.h"
+#include "node/config_file.h"
 
 namespace skiff::node {
 namespace {
 
-// A value of the devices file with its place, which every error names.
-class DevicesField {
- public:
-  DevicesField(const api::JsonValue* value, std::string place)
-      : value_(value), place_(std::move(place)) {}
-
-  bool present() const { return value_ != nullptr && !value_->is_null(); }
-  bool is_string() const { return present() && value_->is_string(); }
-  const std::string& place() const { return place_; }
-
-  absl::Status Error(absl::string_view problem) const {
-    return absl::InvalidArgumentError(
-        absl::StrCat(place_.empty() ? "the document" : place_, " ", problem));
-  }
-
-  DevicesField Member(const std::string& name) const {
-    return {present() ? value_->Find(name) : nullptr,
-            place_.empty() ? name : absl::StrCat(place_, ".", name)};
-  }
-
-  // Returns the keys of a mapping, which may be absent.
-  absl::StatusOr<std::vector<std::string>> Keys() const {
-    std::vector<std::string> out;
-    if (!present()) return out;
-    if (!value_->is_object()) return Error("must be a mapping");
-    for (const auto& entry : value_->entries()) out.push_back(entry.first);
-    return out;
-  }
-
-  absl::Status CheckKeys(const std::vector<absl::string_view>& known) const {
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> keys, Keys());
-    for (const std::string& key : keys) {
-      if (std::find(known.begin(), known.end(), key) != known.end()) continue;
-      return Error(absl::StrCat("has an unknown field \"", key, "\"; it takes ",
-                                absl::StrJoin(known, ", ")));
-    }
-    return absl::OkStatus();
-  }
-
-  // Returns the items of a list, which may be absent.
-  absl::StatusOr<std::vector<DevicesField>> Items() const {
-    std::vector<DevicesField> out;
-    if (!present()) return out;
-    if (!value_->is_array()) return Error("must be a list");
-    for (const api::JsonValue& item : value_->items()) {
-      out.emplace_back(&item, absl::StrCat(place_, "[", out.size(), "]"));
-    }
-    return out;
-  }
-
-  absl::StatusOr<std::string> Text(const std::string& fallback = "") const {
-    if (!present()) return fallback;
-    if (!is_string() && value_->type() != api::JsonValue::Type::kNumber) {
-      return Error("must be a string");
-    }
-    if (absl::StrContains(value_->text(), '\n') || absl::StrContains(value_->text(), '\0')) {
-      return Error("must be one line of text");
-    }
-    return value_->text();
-  }
-
-  absl::StatusOr<std::string> Path(const std::string& fallback = "") const {
-    SKIFF_ASSIGN_OR_RETURN(const std::string path, Text(fallback));
-    if (!absl::StartsWith(path, "/")) return Error("must be an absolute path");
-    return runtime::CleanMountPath(path);
-  }
-
-  absl::StatusOr<bool> Flag(bool fallback) const {
-    if (!present()) return fallback;
-    if (value_->type() != api::JsonValue::Type::kBool) return Error("must be true or false");
-    return value_->boolean();
-  }
-
- private:
-  const api::JsonValue* value_;  // Null if the field is absent.
-  std::string place_;
-};
-
 class DevicesParser {
  public:
-  absl::StatusOr<DeviceConfig> Parse(const DevicesField& root) {
+  absl::StatusOr<DeviceConfig> Parse(const ConfigField& root) {
     SKIFF_RETURN_IF_ERROR(root.CheckKeys({"resources"}));
-    const DevicesField resources = root.Member("resources");
+    const ConfigField resources = root.Member("resources");
     SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> names, resources.Keys());
     DeviceConfig out;
     for (const std::string& name : names) {
@@ -126,13 +43,13 @@ class DevicesParser {
     bool shared = false;
   };
 
-  absl::StatusOr<DeviceResource> Resource(const DevicesField& field) {
+  absl::StatusOr<DeviceResource> Resource(const ConfigField& field) {
     SKIFF_RETURN_IF_ERROR(field.CheckKeys({"units", "sharedFiles", "mounts", "env", "idsEnv"}));
     DeviceResource out;
     SKIFF_ASSIGN_OR_RETURN(const auto units, field.Member("units").Items());
     if (units.empty()) return field.Member("units").Error("must list at least one unit");
     std::set<std::string> ids;
-    for (const DevicesField& unit : units) {
+    for (const ConfigField& unit : units) {
       SKIFF_ASSIGN_OR_RETURN(out.units.emplace_back(), Unit(unit));
       if (!ids.insert(out.units.back().id).second) {
         return unit.Error(absl::StrCat("repeats the id \"", out.units.back().id, "\""));
@@ -140,10 +57,10 @@ class DevicesParser {
     }
     SKIFF_ASSIGN_OR_RETURN(out.shared_files, Files(field.Member("sharedFiles"), /*shared=*/true));
     SKIFF_ASSIGN_OR_RETURN(const auto mounts, field.Member("mounts").Items());
-    for (const DevicesField& mount : mounts) {
+    for (const ConfigField& mount : mounts) {
       SKIFF_ASSIGN_OR_RETURN(out.mounts.emplace_back(), HostMount(mount));
     }
-    const DevicesField env = field.Member("env");
+    const ConfigField env = field.Member("env");
     SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> variables, env.Keys());
     for (const std::string& name : variables) {
       if (name.empty() || absl::StrContains(name, '=')) {
@@ -158,7 +75,7 @@ class DevicesParser {
     return out;
   }
 
-  absl::StatusOr<DeviceUnit> Unit(const DevicesField& field) {
+  absl::StatusOr<DeviceUnit> Unit(const ConfigField& field) {
     SKIFF_RETURN_IF_ERROR(field.CheckKeys({"id", "files"}));
     DeviceUnit out;
     SKIFF_ASSIGN_OR_RETURN(out.files, Files(field.Member("files"), /*shared=*/false));
@@ -167,10 +84,10 @@ class DevicesParser {
     return out;
   }
 
-  absl::StatusOr<std::vector<DeviceFile>> Files(const DevicesField& field, bool shared) {
+  absl::StatusOr<std::vector<DeviceFile>> Files(const ConfigField& field, bool shared) {
     SKIFF_ASSIGN_OR_RETURN(const auto items, field.Items());
     std::vector<DeviceFile> out;
-    for (const DevicesField& item : items) {
+    for (const ConfigField& item : items) {
       DeviceFile& file = out.emplace_back();
       if (item.is_string()) {
         SKIFF_ASSIGN_OR_RETURN(file.host_path, item.Path());
@@ -187,7 +104,7 @@ class DevicesParser {
   }
 
   // Compares device numbers, because several paths can lead to one device.
-  absl::Status Claim(const DevicesField& field, const DeviceFile& file, bool shared) {
+  absl::Status Claim(const ConfigField& field, const DeviceFile& file, bool shared) {
     const absl::StatusOr<runtime::Device> device = InspectDevice(file);
     if (!device.ok()) return Annotate(device.status(), field.place());
     if (!absl::StartsWith(file.container_path, "/dev/")) {
@@ -206,7 +123,7 @@ class DevicesParser {
     return absl::OkStatus();
   }
 
-  static absl::StatusOr<runtime::Mount> HostMount(const DevicesField& field) {
+  static absl::StatusOr<runtime::Mount> HostMount(const ConfigField& field) {
     SKIFF_RETURN_IF_ERROR(field.CheckKeys({"hostPath", "containerPath", "readOnly"}));
     runtime::Mount out;
     SKIFF_ASSIGN_OR_RETURN(out.source, field.Member("hostPath").Path());
@@ -221,47 +138,8 @@ class DevicesParser {
   std::map<std::string, DeviceNumber> container_paths_;
 };
 
-// Every name and value but readOnly is text, so YAML must not turn 010 into 8, or ON into true.
-absl::Status CheckReadAsWritten(const api::YamlNode& node, bool is_key,
-                                std::set<const api::YamlNode*>* seen) {
-  using Type = api::YamlScalar::Type;
-  const Type type = node.scalar.type;
-  if (type == Type::kInteger || type == Type::kFloat || (is_key && type == Type::kBool)) {
-    const std::string read = is_key ? api::YamlKeyText(node.scalar) : node.scalar.text;
-    if (read == node.spelling) return absl::OkStatus();
-    return absl::InvalidArgumentError(absl::StrCat("line ", node.line + 1, ": YAML reads ",
-                                                   node.spelling, " as ", read, "; write \"",
-                                                   node.spelling, "\" in quotes"));
-  }
-  if (!seen->insert(&node).second) return absl::OkStatus();  // An alias.
-  const bool has_keys = node.type == api::YamlNode::Type::kMapping;
-  for (size_t i = 0; i < node.children.size(); ++i) {
-    SKIFF_RETURN_IF_ERROR(CheckReadAsWritten(*node.children[i], has_keys && i % 2 == 0, seen));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckReadAsWritten(const std::string& yaml) {
-  absl::Status result;
-  const auto check = [&result](const api::YamlNode& root, size_t /*nodes*/) {
-    std::set<const api::YamlNode*> seen;
-    result.Update(CheckReadAsWritten(root, /*is_key=*/false, &seen));
-    return absl::OkStatus();
-  };
-  // The text has been read already. Only JSON can fail here, and its numbers keep their text.
-  api::ParseYamlStream(
-      yaml, {}, [] {}, check)
-      .IgnoreError();
-  return result;
-}
-
 absl::StatusOr<DeviceConfig> ParseDevicesFile(const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, ReadFileContents(path));
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(yaml));
-  if (documents.empty()) return DeviceConfig();
-  if (documents.size() > 1) return absl::InvalidArgumentError("it must hold one YAML document");
-  SKIFF_RETURN_IF_ERROR(CheckReadAsWritten(yaml));
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue root, api::JsonValue::Parse(documents[0]));
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue root, ReadConfigFile(path));
   return DevicesParser().Parse({&root, ""});
 }
 

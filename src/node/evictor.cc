@@ -52,7 +52,7 @@ int64_t UsageOfScarce(PressureSignal signal, const SampledPod& pod, const PodPla
     } else if (pod.runtime->MeasuresUsage()) {
       sum += pod.runtime->ContainerUsage(uid, container).value_or(runtime::Usage()).memory_bytes;
     } else {
-      sum += SimulatedUsage(*pod.object, container.name).memory_bytes;
+      sum += SimulatedUsage(pod, container.name).memory_bytes;
     }
   }
   return sum;

@@ -17,6 +17,7 @@
 #include "node/image_volumes.h"
 #include "node/node.h"
 #include "node/pod_env.h"
+#include "node/pod_rules.h"
 #include "node/pod_token.h"
 #include "node/resize.h"
 #include "node/run_files.h"
@@ -248,8 +249,11 @@ void Node::StartSandbox(const std::string& uid) {
   const PodPtr pod = Find(uid);
   const auto& typed = pod->object->As<corev1::Pod>();
   const PodPlaces places = PlacesOf(uid, *pod);
-  const runtime::PodSpec spec = MakePodSpec(typed, places);
+  runtime::PodSpec spec = MakePodSpec(typed, places);
   runtime::Runtime* runtime = pod->runtime;
+  if (options_.pod_rules != nullptr && !runtime->RunsProcesses()) {
+    options_.pod_rules->AddAnnotations(typed, "", &spec.annotations);
+  }
   network::PodNetwork* network =
       context_.HasOwnAddress(*pod) ? context_.NetworkOf(*runtime) : nullptr;
   auto address =

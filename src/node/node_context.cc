@@ -73,7 +73,7 @@ std::vector<SampledPod> NodeContext::PodsWithRunningContainers() const {
   std::vector<SampledPod> out;
   for (const auto& [uid, pod] : pods) {
     if (pod->object == nullptr || pod->runtime == nullptr || !AnyRunning(pod->state)) continue;
-    out.push_back({pod->object, pod->runtime, *pod->state});
+    out.push_back({pod->object, pod->runtime, *pod->state, options.pod_rules});
   }
   return out;
 }

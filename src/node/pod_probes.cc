@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/containers.h"
 #include "node/handlers.h"
+#include "node/pod_rules.h"
 
 namespace skiff::node {
 namespace {
@@ -28,6 +29,9 @@ void PodProbes::Update(const std::string& uid, PodRecord& pod) {
   for (const auto& entry : typed.metadata().annotations()) {
     if (!absl::StartsWith(entry.first, runtime::kFailAnnotation)) continue;
     failures.emplace(entry.first, entry.second);
+  }
+  if (node_.options.pod_rules != nullptr && !pod.runtime->RunsProcesses()) {
+    node_.options.pod_rules->AddAnnotations(typed, "fail", &failures);
   }
   pod.runtime->SetHandlerFailures(uid, failures);
   for (const corev1::Container& container : typed.spec().init_containers()) {

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/quantity.h"
 #include "node/host_usage.h"
+#include "node/pod_rules.h"
 
 namespace skiff::node {
 namespace {
@@ -14,15 +15,13 @@ constexpr absl::Duration kShortestCpuWindow = absl::Milliseconds(250);
 constexpr absl::Duration kPreferredCpuWindow = absl::Seconds(5);
 constexpr absl::Duration kLongestCpuWindow = absl::Seconds(90);
 
-// Returns the annotation in thousandths, limited so that sums over pods cannot overflow.
-int64_t SimulatedMillis(const api::Object& pod, absl::string_view key, const std::string& container,
+// Returns the setting in thousandths, limited so that sums over pods cannot overflow.
+int64_t SimulatedMillis(const SampledPod& pod, absl::string_view key, const std::string& container,
                         int64_t limit) {
-  const auto& annotations = pod.meta().annotations();
-  const std::string name = absl::StrCat("fake.skiff.dev/", key);
-  auto found = annotations.find(absl::StrCat(name, ".", container));
-  if (found == annotations.end()) found = annotations.find(name);
-  if (found == annotations.end()) return 0;
-  const auto quantity = api::Quantity::Parse(found->second);
+  const std::optional<std::string> setting =
+      SimulatedSetting(pod.rules.get(), pod.object->As<corev1::Pod>(), container, key);
+  if (!setting) return 0;
+  const auto quantity = api::Quantity::Parse(*setting);
   return quantity.ok() ? std::clamp<int64_t>(quantity->MilliValue(), 0, limit) : 0;
 }
 
@@ -41,7 +40,7 @@ int64_t AdvanceCpuCounter(int64_t nanoseconds, int64_t nanocores, absl::Duration
 
 }  // namespace
 
-client::ResourceUsage SimulatedUsage(const api::Object& pod, const std::string& container) {
+client::ResourceUsage SimulatedUsage(const SampledPod& pod, const std::string& container) {
   constexpr int64_t kMostMillicores = 1'000'000'000;
   constexpr int64_t kMostMillibytes = int64_t{1000} << 50;
   client::ResourceUsage out;
@@ -92,7 +91,7 @@ StatsSampler::Measurement StatsSampler::Measure(const Options& options,
       if (container.phase != runtime::ContainerPhase::kRunning) continue;
       client::ResourceUsage usage;
       if (simulated) {
-        usage = SimulatedUsage(*pod.object, container.name);
+        usage = SimulatedUsage(pod, container.name);
       } else if (const auto read = pod.runtime->ContainerUsage(meta.uid(), container); read.ok()) {
         usage = {read->cpu_nanoseconds, 0, read->memory_bytes};
       } else {

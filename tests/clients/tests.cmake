@@ -15,6 +15,7 @@ if(NOT SKIFF_SANITIZE)
   skiff_client_test(answers_test /usr/bin/python3 answers_test.py)
   skiff_client_test(aggregation_test /usr/bin/python3 aggregation_test.py)
   skiff_client_test(helm_test /usr/bin/python3 helm_test.py)
+  skiff_client_test(plain_manifests_test /usr/bin/python3 plain_manifests_test.py)
   skiff_client_test(fetch_programs_test /usr/bin/python3 fetch_programs_test.py)
   skiff_client_test(python_client_test /usr/bin/python3 python_client_test.py)
   # Whichever Python has a pip.

@@ -7,12 +7,12 @@ from support import Daemon
 class DevCluster:
     """In a directory that exists, which gets its kubeconfig and its log. Use it in a `with`."""
 
-    def __init__(self, directory, nodes=2, listen="127.0.0.1:0"):
+    def __init__(self, directory, nodes=2, listen="127.0.0.1:0", options=()):
         self.kubeconfig = f"{directory}/kubeconfig"
         self.log = f"{directory}/skiff.log"
         self.url = None  # Known inside the `with`.
         self.process = Daemon("dev", "--runtime", "fake", "--nodes", str(nodes), "--listen", listen,
-                              "--kubeconfig", self.kubeconfig, log=self.log)
+                              "--kubeconfig", self.kubeconfig, *options, log=self.log)
 
     def __enter__(self):
         self.process.await_ready()

@@ -51,6 +51,8 @@ class Backend(ABC):
     """Each method blocks for one request at most. Any thread may call."""
 
     namespace = "default"  # Used by calls that name no namespace.
+    _has_pod_rules = False  # Whether simulated pods may end without an annotation.
+    _auto_advance = False
 
     @abstractmethod
     def get(self, kind: str, name: str, namespace: str = "") -> Object: ...

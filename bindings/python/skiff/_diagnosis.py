@@ -55,7 +55,7 @@ def _pod_state(backend: Backend, pod: Object, should_end: bool) -> str:
     runtime = spec.get("runtimeClassName")
     simulated = runtime == "fake" if runtime else backend._simulates_pods()
     timed = any(key.startswith(RUN_SECONDS) for key in pod["metadata"].get("annotations", {}))
-    if should_end and simulated and not timed:
+    if should_end and simulated and not timed and not backend._has_pod_rules:
         text += f", and a simulated pod never ends without the annotation {RUN_SECONDS}"
     return text
 
@@ -85,7 +85,7 @@ def explain(backend: Backend, kind: str, name: str, namespace: str,
     except errors.SkiffError:
         causes = []  # The timeout is the error to report.
     seed = backend._virtual_seed()
-    if seed is not None and clock_was_still:
+    if seed is not None and clock_was_still and not backend._auto_advance:
         causes.append(f"the virtual clock (seed {seed}) stands still until advance() is called")
     elif seed is not None:
         causes.append(f"the virtual clock (seed {seed}) was advanced")

@@ -200,6 +200,8 @@ class Cluster(Members, Embedded):
         self._callbacks = callbacks
         self._clock = clock
         self._runtime = runtime
+        self._has_pod_rules = auto_complete or bool(pod_rules)
+        self._auto_advance = auto_advance
 
     def __enter__(self) -> "Cluster":
         return self

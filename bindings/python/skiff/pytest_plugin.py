@@ -10,7 +10,7 @@ module, or a conftest.py, overrides `skiff_options` (arguments of skiff.Cluster)
 
     @pytest.fixture(scope="module")
     def skiff_options():
-        return {"nodes": 3}
+        return {"nodes": 3, "auto_complete": True}
 
     @pytest.fixture(scope="module")
     def skiff_prepare():

@@ -239,7 +239,7 @@ absl::StatusOr<TokenOwner> AccountTokens::Authenticate(absl::string_view token,
     return BadToken(absl::StrCat("token audiences ", Quoted(claims.audiences),
                                  " is invalid for the target audiences ", Quoted(asking)));
   }
-  SKIFF_RETURN_IF_ERROR(CheckTimes(claims, now));
+  SKIFF_RETURN_IF_ERROR(CheckTimes(claims, TokenTime(now)));
   const std::string& home = claims.name_space;
   SKIFF_RETURN_IF_ERROR(CheckAccount(
       claims, find(api::ResourceOf<corev1::ServiceAccount>(), home, claims.account.name), now));

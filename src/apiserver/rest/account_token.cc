@@ -164,13 +164,13 @@ absl::Status Planner::RequestToken(client::Write&& write) {
   if (spec->has_bound_object_ref()) {
     SKIFF_RETURN_IF_ERROR(AddReference(spec->bound_object_ref(), find_, &claims));
   }
-  const absl::Time ends = env_.now + absl::Seconds(spec->expiration_seconds());
-  claims.issued = env_.now;
+  claims.issued = env_.tokens->TokenTime(env_.now);
+  const absl::Time ends = claims.issued + absl::Seconds(spec->expiration_seconds());
   claims.expires = ends;
   if (claims.pod && spec->expiration_seconds() == kPodTokenSeconds &&
       IsForApiAlone(*spec, env_.tokens->issuer())) {
     claims.warn_after = ends;
-    claims.expires = env_.now + absl::Seconds(kExtendedSeconds);
+    claims.expires = claims.issued + absl::Seconds(kExtendedSeconds);
   }
   SKIFF_ASSIGN_OR_RETURN(*request->mutable_status()->mutable_token(), env_.tokens->Issue(claims));
   *request->mutable_status()->mutable_expiration_timestamp() = api::MakeTime(ends);

@@ -6,6 +6,7 @@
 #include "api/json_value.h"
 #include "api/manifest.h"
 #include "cluster/workloads/workload_pods.h"
+#include "node/pod_rules.h"
 
 namespace skiff::cluster {
 namespace {
@@ -57,6 +58,11 @@ std::vector<const JsonValue*> ContainersIn(const JsonValue& pod, const char* fie
   return out;
 }
 
+void EndAtOnceByDefault(JsonValue* annotations) {
+  annotations->Member(kRunSecondsAnnotation) = JsonValue::String("0");
+  annotations->Member(node::kDefaultedAnnotation) = JsonValue::String("run-seconds");
+}
+
 void EndSimulatedContainers(JsonValue* pod_template) {
   JsonValue& metadata = ObjectMember(*pod_template, "metadata");
   if (!metadata.is_object()) return;
@@ -65,7 +71,7 @@ void EndSimulatedContainers(JsonValue* pod_template) {
   for (const auto& [key, value] : annotations.entries()) {
     if (absl::StartsWith(key, kRunSecondsAnnotation)) return;
   }
-  annotations.Member(kRunSecondsAnnotation) = JsonValue::String("0");
+  EndAtOnceByDefault(&annotations);
   for (const JsonValue* init : ContainersIn(*pod_template->Find("spec"), "initContainers")) {
     if (init->TextOf("restartPolicy") != "Always") continue;
     // A sidecar runs until it is stopped.
@@ -98,7 +104,9 @@ absl::StatusOr<std::string> ManifestOfRun(const RunOptions& options, bool simula
   }
   JsonValue& pod_template = ObjectMember(spec, "template");
   JsonValue& annotations = ObjectMember(ObjectMember(pod_template, "metadata"), "annotations");
-  if (simulated) annotations.Member(kRunSecondsAnnotation) = JsonValue::String("0");
+  if (simulated && !options.annotations.contains(kRunSecondsAnnotation)) {
+    EndAtOnceByDefault(&annotations);
+  }
   for (const auto& [key, value] : options.annotations) {
     annotations.Member(key) = JsonValue::String(value);
   }

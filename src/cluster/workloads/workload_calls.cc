@@ -214,10 +214,12 @@ absl::Status WorkloadCalls::WithCauses(absl::Status status, const ObjectRef& obj
     absl::StrAppend(&message, absl::StrContains(message, ": ") ? "; " : ": ", cause);
   };
   WithParts([&](const OpenParts& parts) {
-    const std::string cause =
-        ExplainPods(parts.objects, object, parts.options.runtime == RuntimeKind::kFake);
+    const ClusterOptions& options = parts.options;
+    const bool only_annotations = !options.auto_complete && options.pod_rules.empty();
+    const std::string cause = ExplainPods(
+        parts.objects, object, options.runtime == RuntimeKind::kFake && only_annotations);
     if (!cause.empty()) append(cause);
-    if (parts.options.clock == ClockKind::kVirtual && clock_was_still) {
+    if (options.clock == ClockKind::kVirtual && !options.auto_advance && clock_was_still) {
       append("the virtual clock stands still until it is advanced");
     }
     return absl::OkStatus();
