@@ -9,7 +9,7 @@
 namespace skiff::node {
 namespace {
 
-// Every name and value but readOnly is text, so YAML must not turn 010 into 8, or ON into true.
+// Names and values are compared as text, so YAML must not turn 010 into 8, or ON into true.
 absl::Status CheckReadAsWritten(const api::YamlNode& node, bool is_key,
                                 std::set<const api::YamlNode*>* seen) {
   using Type = api::YamlScalar::Type;

@@ -7,6 +7,7 @@
 #include "api/conditions.h"
 #include "node/eviction.h"
 #include "node/host_usage.h"
+#include "node/pod_rules.h"
 #include "node/stats_sampler.h"
 
 namespace skiff::node {
@@ -52,7 +53,8 @@ int64_t UsageOfScarce(PressureSignal signal, const SampledPod& pod, const PodPla
     } else if (pod.runtime->MeasuresUsage()) {
       sum += pod.runtime->ContainerUsage(uid, container).value_or(runtime::Usage()).memory_bytes;
     } else {
-      sum += SimulatedUsage(pod, container.name).memory_bytes;
+      sum += SimulatedUsage(pod.rules.get(), pod.object->As<corev1::Pod>(), container.name)
+                 .memory_bytes;
     }
   }
   return sum;

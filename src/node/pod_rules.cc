@@ -2,6 +2,7 @@
 
 #include <fnmatch.h>
 
+#include <algorithm>
 #include <cmath>
 #include <iterator>
 #include <utility>
@@ -247,6 +248,23 @@ std::optional<std::string> SimulatedSetting(const PodRules* rules, const corev1:
   if (shared && annotation(kDefaultedAnnotation) != std::string(key)) return shared;
   auto ruled = rules->Find(pod, container, key);
   return ruled ? ruled : shared;
+}
+
+client::ResourceUsage SimulatedUsage(const PodRules* rules, const corev1::Pod& pod,
+                                     const std::string& container) {
+  // The limits keep sums over pods from overflowing.
+  constexpr int64_t kMostMillicores = 1'000'000'000;
+  constexpr int64_t kMostMillibytes = int64_t{1000} << 50;
+  const auto millis = [&](absl::string_view key, int64_t limit) -> int64_t {
+    const auto setting = SimulatedSetting(rules, pod, container, key);
+    if (!setting) return 0;
+    const auto quantity = api::Quantity::Parse(*setting);
+    return quantity.ok() ? std::clamp<int64_t>(quantity->MilliValue(), 0, limit) : 0;
+  };
+  client::ResourceUsage out;
+  out.cpu_nanocores = millis("cpu-usage", kMostMillicores) * 1'000'000;
+  out.memory_bytes = millis("memory-usage", kMostMillibytes) / 1000;
+  return out;
 }
 
 }  // namespace skiff::node

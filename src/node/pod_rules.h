@@ -15,6 +15,7 @@
 #include "absl/strings/string_view.h"
 #include "api/selector.h"
 #include "api/types.h"
+#include "client/node_stats.h"
 
 namespace skiff::node {
 
@@ -58,5 +59,9 @@ class PodRules {
 // Returns a container's effective setting, or nothing. `rules` may be null.
 std::optional<std::string> SimulatedSetting(const PodRules* rules, const corev1::Pod& pod,
                                             const std::string& container, absl::string_view key);
+
+// Returns what cpu-usage and memory-usage state. A missing or malformed setting counts as zero.
+client::ResourceUsage SimulatedUsage(const PodRules* rules, const corev1::Pod& pod,
+                                     const std::string& container);
 
 }  // namespace skiff::node

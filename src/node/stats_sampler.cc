@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "api/quantity.h"
 #include "node/host_usage.h"
 #include "node/pod_rules.h"
 
@@ -14,16 +13,6 @@ constexpr absl::Duration kSampleReuse = absl::Seconds(2);
 constexpr absl::Duration kShortestCpuWindow = absl::Milliseconds(250);
 constexpr absl::Duration kPreferredCpuWindow = absl::Seconds(5);
 constexpr absl::Duration kLongestCpuWindow = absl::Seconds(90);
-
-// Returns the setting in thousandths, limited so that sums over pods cannot overflow.
-int64_t SimulatedMillis(const SampledPod& pod, absl::string_view key, const std::string& container,
-                        int64_t limit) {
-  const std::optional<std::string> setting =
-      SimulatedSetting(pod.rules.get(), pod.object->As<corev1::Pod>(), container, key);
-  if (!setting) return 0;
-  const auto quantity = api::Quantity::Parse(*setting);
-  return quantity.ok() ? std::clamp<int64_t>(quantity->MilliValue(), 0, limit) : 0;
-}
 
 int64_t CpuRate(int64_t nanoseconds, absl::Duration time) {
   const double seconds = absl::ToDoubleSeconds(std::max(time, kShortestCpuWindow));
@@ -39,15 +28,6 @@ int64_t AdvanceCpuCounter(int64_t nanoseconds, int64_t nanocores, absl::Duration
 }
 
 }  // namespace
-
-client::ResourceUsage SimulatedUsage(const SampledPod& pod, const std::string& container) {
-  constexpr int64_t kMostMillicores = 1'000'000'000;
-  constexpr int64_t kMostMillibytes = int64_t{1000} << 50;
-  client::ResourceUsage out;
-  out.cpu_nanocores = SimulatedMillis(pod, "cpu-usage", container, kMostMillicores) * 1'000'000;
-  out.memory_bytes = SimulatedMillis(pod, "memory-usage", container, kMostMillibytes) / 1000;
-  return out;
-}
 
 StatsSampler::StatsSampler(Options options, Executor* loop, WorkPool* pool, ListPods list_pods)
     : options_(std::move(options)), loop_(loop), pool_(pool), list_pods_(std::move(list_pods)) {}
@@ -91,7 +71,7 @@ StatsSampler::Measurement StatsSampler::Measure(const Options& options,
       if (container.phase != runtime::ContainerPhase::kRunning) continue;
       client::ResourceUsage usage;
       if (simulated) {
-        usage = SimulatedUsage(pod, container.name);
+        usage = SimulatedUsage(pod.rules.get(), pod.object->As<corev1::Pod>(), container.name);
       } else if (const auto read = pod.runtime->ContainerUsage(meta.uid(), container); read.ok()) {
         usage = {read->cpu_nanoseconds, 0, read->memory_bytes};
       } else {
