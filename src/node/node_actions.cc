@@ -52,6 +52,20 @@ std::vector<std::string> ReferencesForRestart(corev1::PodSpec spec) {
   return ReferencesOf(spec);
 }
 
+// Init containers and hooks often create the Secrets that later containers read, and simulated ones
+// do not. So with auto-completion this returns a simulated container without its variables.
+std::unique_ptr<corev1::Container> WithoutSimulatedEnv(const NodeOptions& options,
+                                                       const runtime::Runtime& runtime,
+                                                       const corev1::Container& container) {
+  if (options.pod_rules == nullptr || !options.pod_rules->auto_complete()) return nullptr;
+  if (runtime.RunsProcesses()) return nullptr;
+  auto bare = std::make_unique<corev1::Container>(container);
+  bare->clear_env();
+  bare->clear_env_from();
+  for (auto& mount : *bare->mutable_volume_mounts()) mount.clear_sub_path_expr();
+  return bare;
+}
+
 }  // namespace
 
 void Node::Act(const std::string& uid, const PodPlan& plan) {
@@ -413,7 +427,9 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         };
         unstage();
         const absl::Cleanup after = unstage;
-        auto spec = MakeContainerSpec(typed, *container, plan.attempt, places, references);
+        const auto bare = WithoutSimulatedEnv(*options, *runtime, *container);
+        auto spec =
+            MakeContainerSpec(typed, bare ? *bare : *container, plan.attempt, places, references);
         if (!spec.ok() && IsMountFailure(spec.status())) return spec.status();
         if (!spec.ok()) return absl::InvalidArgumentError(spec.status().message());
         if (puller != nullptr) {

@@ -42,6 +42,8 @@ class PodRules {
   PodRules(std::vector<PodRule> rules, bool auto_complete)
       : rules_(std::move(rules)), auto_complete_(auto_complete) {}
 
+  bool auto_complete() const { return auto_complete_; }
+
   // Returns what the rules or auto-completion set for a container, whatever its annotations say.
   std::optional<std::string> Find(const corev1::Pod& pod, const std::string& container,
                                   absl::string_view key) const;

@@ -28,10 +28,6 @@ struct SampledPod {
   std::shared_ptr<const PodRules> rules;  // Optional.
 };
 
-// Returns what the pod's annotations fake.skiff.dev/cpu-usage and memory-usage state for a
-// container. A missing or malformed annotation counts as zero.
-client::ResourceUsage SimulatedUsage(const api::Object& pod, const std::string& container);
-
 class StatsSampler {
  public:
   struct Options {

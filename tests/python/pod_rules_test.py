@@ -77,6 +77,14 @@ class AutoComplete(SimulatedTest):
                                          "on-failure": "Succeeded", "server": "Running"})
         cluster.assert_idle(600)  # Nothing is restarted.
 
+    def test_only_this_option_excuses_a_missing_secret(self):
+        web = pod("web")
+        web["spec"]["containers"][0]["envFrom"] = [{"secretRef": {"name": "made-by-a-hook"}}]
+        self.open(web, rules=[({}, {"output": "hello"})])
+        self.assertEqual(self.phases(), {"web": "Pending"})
+        self.open(web, auto_complete=True)
+        self.assertEqual(self.phases(), {"web": "Running"})
+
     def test_annotations_come_first(self):
         cluster = self.open(*(pod(name, restartPolicy="Never", annotations=annotations)
                               for name, annotations in {"slow": {"run-seconds": "60"},

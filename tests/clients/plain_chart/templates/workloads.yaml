@@ -15,6 +15,8 @@ spec:
       containers:
         - name: web
           image: example.com/web:1
+          # The real `configure` would create this Secret.
+          env: [{name: PASSWORD, valueFrom: {secretKeyRef: {name: generated, key: password}}}]
           readinessProbe: {httpGet: {port: 80}, initialDelaySeconds: {{ .Values.delay }}}
 ---
 apiVersion: apps/v1
