@@ -338,7 +338,7 @@ class Cluster(Client):
                  ingress_exclusive_hosts: bool = False,
                  ingress_trusted_proxies: str | Iterable[str] = (),
                  auto_complete: bool = False, pod_rules: str | os.PathLike[str] | None = None,
-                 auto_advance: bool = False) -> None:
+                 auto_advance: bool = False, test_api: bool = False) -> None:
         options = {name: value for name, value in locals().items()
                    if name not in ("self", "__class__")}
         super().__init__(functools.partial(cluster.Cluster, **options))

@@ -19,6 +19,8 @@ class UserClient(Embedded, UserObjects):
         self._cluster_handle = cluster._handle
         self._clock = cluster._clock
         self._runtime = cluster._runtime
+        self._has_pod_rules = cluster._has_pod_rules
+        self._auto_advance = cluster._auto_advance
         self._closed = False
 
     def close(self) -> None:
