@@ -61,9 +61,9 @@ def python_keywords(cls):
 
 def variables():
     names = set()
-    for folder in ("src", "capi", "include", "bindings/python"):
+    for folder in ("src", "capi", "include", "bindings/python", "bindings/go"):
         for path in (ROOT / folder).rglob("*"):
-            if path.suffix in (".cc", ".h", ".py"):
+            if path.suffix in (".cc", ".h", ".py", ".go") and not path.stem.endswith("_test"):
                 names.update(re.findall(r'"(SKIFF_[A-Z_]+)"', path.read_text()))
     return names
 
