@@ -57,14 +57,15 @@ class ExploreTest(unittest.TestCase):
 
     def test_the_budget_is_reported(self):
         report = json.loads(self.explore("sh program.sh", "--budget", "1ms", "--json").stdout)
-        self.assertEqual((report["complete"], report["explored"], report["points"]), (False, 0, 4))
-        self.assertIn("4 points were not explored", report["summary"])
+        self.assertEqual((report["complete"], report["explored"], report["points"]), (False, 1, 4))
+        self.assertIn("3 points were not explored", report["summary"])
 
     def test_what_cannot_be_explored_is_an_error(self):
         for done, message in [
                 (self.explore("echo broken; exit 3"), "status 3; its output ends with:\nbroken"),
                 (self.explore("sh program.sh", scenario="exit 4"), "scenario exited with status 4"),
                 (self.explore("sleep 600", "--start-timeout", "0"), "nothing to explore"),
+                (self.explore("sh program.sh", "--faults", "missed-event"), "none of the chosen"),
                 (self.explore("true", "--replay", "crash"), "is not crash:N"),
                 (self.explore("true", "--budget", "soon"), "--budget")]:
             self.assertEqual((done.returncode, done.stdout), (2, ""))

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
+#include "cluster/harness/process_activity.h"
 #include "cluster/harness/test_routes.h"
 
 namespace skiff::cluster {
@@ -22,6 +23,8 @@ constexpr absl::Duration kVirtualPatience = absl::Minutes(10);
 constexpr absl::Duration kPatienceStep = absl::Milliseconds(100);
 // An undisturbed run that ended early would spoil every comparison, so it gets this much longer.
 constexpr absl::Duration kUndisturbedGrace = absl::Milliseconds(500);
+// A supervisor restarts a program that has exited within this time, unless it has given up.
+constexpr absl::Duration kRestartWait = absl::Seconds(3);
 constexpr size_t kTimelineBefore = 5;
 constexpr size_t kTimelineLength = 16;
 constexpr size_t kMaxDifferenceLines = 20;
@@ -105,7 +108,7 @@ absl::StatusOr<JsonValue> Exploration::Next() {
   SKIFF_RETURN_IF_ERROR(broken_);
   if (running_) return absl::FailedPreconditionError("the current run has not been finished");
   const bool undisturbed = finished_ < kUndisturbedRuns;
-  const bool spent = !options_.replay && options_.budget > absl::ZeroDuration() &&
+  const bool spent = explored() > 0 && !options_.replay && options_.budget > absl::ZeroDuration() &&
                      clients_.Now() - began_ >= options_.budget;
   const bool done = !undisturbed && (spent || explored() == points_.size());
   JsonValue out = JsonValue::Object();
@@ -182,6 +185,10 @@ absl::Status Exploration::ChoosePoints() {
     return !options_.faults.empty() && !options_.faults.contains(point.fault);
   });
   if (options_.replay) points_ = {*options_.replay};
+  if (points_.empty()) {
+    return absl::FailedPreconditionError(
+        "none of the chosen faults has a point in this run, so there is nothing to explore");
+  }
   return absl::OkStatus();
 }
 
@@ -216,10 +223,21 @@ absl::StatusOr<std::vector<ObjectDifference>> Exploration::LastingDifferences() 
   return differences;
 }
 
-absl::StatusOr<std::string> Exploration::FinishDisturbed(const std::string& error,
-                                                         bool was_behind) {
+absl::StatusOr<bool> Exploration::ProgramStaysDown() {
+  const int pid = options_.client->settings().pid;
+  const absl::Duration deadline = clients_.Now() + kRestartWait;
+  while (pid > 0 && options_.client->settings().pid == pid && HasProcessEnded(pid)) {
+    if (clients_.Now() >= deadline) return true;
+    SKIFF_RETURN_IF_ERROR(clients_.Pause(kPatienceStep));
+  }
+  return false;
+}
+
+absl::StatusOr<std::string> Exploration::FinishDisturbed(std::string error, bool was_behind) {
+  SKIFF_ASSIGN_OR_RETURN(const bool is_down, ProgramStaysDown());
+  if (is_down && error.empty()) error = "the program kept exiting";
   // A scenario may rightly fail if it checks for a reaction to events that were held back.
-  if (!error.empty() && was_behind) return "inconclusive";
+  if (was_behind && !is_down) return "inconclusive";
   Finding finding{points_[explored()], "failed", {}, {error}};
   if (error.empty()) {
     const auto differences = LastingDifferences();

@@ -67,8 +67,10 @@ class Exploration {
   absl::Status AddReference(Reference* reference);
   absl::Status ChoosePoints();
   absl::StatusOr<std::vector<ObjectDifference>> LastingDifferences();
+  // Returns whether the client's process has exited and is not restarted.
+  absl::StatusOr<bool> ProgramStaysDown();
   // Returns the outcome, and adds a finding if there is one.
-  absl::StatusOr<std::string> FinishDisturbed(const std::string& error, bool was_behind);
+  absl::StatusOr<std::string> FinishDisturbed(std::string error, bool was_behind);
   std::string ReplayCommand(const Finding& finding) const;
   std::string Describe(const Finding& finding) const;
   bool ReplayMissed() const;
