@@ -2,6 +2,8 @@
 
 import asyncio
 import concurrent.futures
+import pathlib
+import tempfile
 import unittest
 
 import real_pods
@@ -43,6 +45,15 @@ class SimulatedTest(RightsTest):
         self.cluster.apply(WEB)
         self.cluster.settle()
         self.pod = self.cluster.list("pods")[0]["metadata"]["name"]
+
+    def test_text_is_never_a_path_on_the_host(self):
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "host.yaml")
+        file.write_text("{apiVersion: v1, kind: ConfigMap, metadata: {name: host}}")
+        admin = self.cluster.as_user("ann", ["system:masters"])
+        for text in (str(file), [str(file)]):
+            with self.assertRaises(skiff.InvalidError):
+                admin.apply(text)
+        self.assertEqual(admin.apply(file)[0]["outcome"], "created")
 
     def test_it_is_a_client(self):
         self.assertIsInstance(self.cluster.as_user("jane"), skiff.Client)

@@ -1,10 +1,12 @@
 """An embedded cluster as one user reaches it."""
 from __future__ import annotations
 
+import builtins
 import ctypes
 from typing import Any
 
 from . import errors
+from ._arguments import Manifests
 from ._embedded import Embedded
 from .objects import UserObjects
 
@@ -22,6 +24,15 @@ class UserClient(Embedded, UserObjects):
         self._has_pod_rules = cluster._has_pod_rules
         self._auto_advance = cluster._auto_advance
         self._closed = False
+
+    def apply(self, manifest: Manifests,
+              namespace: str = "default") -> builtins.list[dict[str, str]]:
+        """As Client.apply, except that a str is always manifest text. It may come from the user,
+        who must not read the host's files. Name a file with pathlib.Path."""
+        items = manifest if isinstance(manifest, (list, tuple)) else [manifest]
+        if any(isinstance(item, str) for item in items):
+            return self._apply(manifest, namespace)  # type: ignore[arg-type]
+        return super().apply(manifest, namespace)
 
     def close(self) -> None:
         """Makes later calls raise UnavailableError. The cluster and open watches continue."""
