@@ -84,9 +84,11 @@ ClientValidity ValidityOf(const Request& request, absl::Time now) {
 }
 
 absl::Time EndOf(const Request& request) {
-  absl::Time end = api::ToAbsl(request.metadata().creation_timestamp()) + kUndecided;
+  const absl::Time created = api::ToAbsl(request.metadata().creation_timestamp());
+  absl::Time end = created + kUndecided;
   for (const auto& condition : request.status().conditions()) {
-    end = std::min(end, api::ToAbsl(condition.last_update_time()) + kDecided);
+    // The approver wrote this time, and its clock may be behind the cluster's.
+    end = std::min(end, std::max(created, api::ToAbsl(condition.last_update_time())) + kDecided);
   }
   return end;
 }

@@ -83,6 +83,20 @@ class PlainManifests(unittest.TestCase):
         claims = json.loads(base64.urlsafe_b64decode(after.split(".")[1] + "=="))
         self.assertLessEqual(claims["nbf"], time.time())
 
+        key, certificate = self.directory / "key.pem", self.directory / "certificate.pem"
+        request = self.run_tool("openssl", "req", "-new", "-newkey", "ed25519", "-nodes",
+                                "-keyout", str(key), "-subj", "/CN=robot")
+        self.create({"apiVersion": "certificates.k8s.io/v1", "kind": "CertificateSigningRequest",
+                     "metadata": {"name": "robot"},
+                     "spec": {"request": base64.b64encode(request.encode()).decode(),
+                              "signerName": "kubernetes.io/kube-apiserver-client",
+                              "expirationSeconds": 600, "usages": ["client auth"]}})
+        self.run_tool("kubectl", "certificate", "approve", "robot")
+        signed = support.eventually(lambda: self.get("csr", "robot")["status"].get("certificate"))
+        certificate.write_bytes(base64.b64decode(signed))
+        self.assertIn("robot", self.run_tool(*anonymous, "--client-key", str(key),
+                                             "--client-certificate", str(certificate)))
+
 
 if __name__ == "__main__":
     support.require(HELM, "kubectl", "openssl")
