@@ -1,6 +1,7 @@
 #include "api/system_objects.h"
 
 #include "api/default_roles.h"
+#include "api/flow_control_objects.h"
 #include "api/ingress_class.h"
 #include "api/local_path.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
@@ -171,6 +172,8 @@ SystemObjectList MakeSystemObjects(bool api_in_pods, const ClusterNetwork& netwo
   Append(SystemPriorityClasses(), &out);
   Append(MandatoryPriorityLevels(), &out);
   Append(MandatoryFlowSchemas(), &out);
+  Append(SuggestedPriorityLevels(), &out);
+  Append(SuggestedFlowSchemas(), &out);
   for (MessagePtr& role : DefaultRoles()) out.push_back(std::move(role));
   return out;
 }

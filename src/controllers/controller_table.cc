@@ -4,6 +4,7 @@
 #include "controllers/autoscaling/autoscaler_controller.h"
 #include "controllers/balancer/load_balancer.h"
 #include "controllers/controller.h"
+#include "controllers/flow_schema_status.h"
 #include "controllers/ingress/ingress_status.h"
 #include "controllers/node/node_ipam.h"
 #include "controllers/pod_certificates.h"
@@ -16,6 +17,7 @@ absl::Span<const ControllerRow> ControllerTable() {
   // A row is {"greeter-controller", MakeGreeter}. Keep the rows sorted by name.
   static const auto* const kRows = new std::vector<ControllerRow>{
       {"ephemeral-volume-controller", MakeEphemeralVolumeController},
+      {"flow-schema-status-controller", MakeFlowSchemaStatusController},
       {"horizontal-pod-autoscaler", MakeHorizontalPodAutoscaler},
       {"ingress-status-controller", MakeIngressStatusController},
       {"job-queue-controller", MakeJobQueueController},

@@ -42,14 +42,6 @@ void Shorten(size_t most, std::string* text) {
   text->resize(most);
 }
 
-// For people: they ask for it, or use a program that shows them what it gets.
-bool IsForPeople(const Request& request) {
-  if (!request.Query("pretty").empty()) return request.Flag("pretty");
-  const absl::string_view agent = request.Header("user-agent");
-  return absl::StartsWith(agent, "curl") || absl::StartsWith(agent, "Wget") ||
-         absl::StartsWith(agent, "Mozilla/5.0");
-}
-
 // `json`, which has no white space of its own, in lines; as it is if that would be far more, as of
 // what is nested deeply.
 std::string Indented(std::string json) {
@@ -79,11 +71,19 @@ std::string Indented(std::string json) {
 
 }  // namespace
 
-void SendReadable(Exchange& exchange, Response response) {
+// For people: they ask for it, or use a program that shows them what it gets.
+bool IsForPeople(const Request& request) {
+  if (!request.Query("pretty").empty()) return request.Flag("pretty");
+  const absl::string_view agent = request.Header("user-agent");
+  return absl::StartsWith(agent, "curl") || absl::StartsWith(agent, "Wget") ||
+         absl::StartsWith(agent, "Mozilla/5.0");
+}
+
+Response Readable(const Request& request, Response response) {
   const auto type = std::find_if(response.headers.begin(), response.headers.end(),
                                  [](const auto& header) { return header.first == "Content-Type"; });
   if (type != response.headers.end() && type->second == "application/json") {
-    if (IsForPeople(exchange.request())) {
+    if (IsForPeople(request)) {
       std::string json;
       for (const Piece& piece : response.body) absl::StrAppend(&json, *piece);
       response.body = {Shared(Indented(std::move(json)))};
@@ -91,7 +91,11 @@ void SendReadable(Exchange& exchange, Response response) {
       response.body.emplace_back(nullptr, "\n");  // Programs read it by lines.
     }
   }
-  exchange.Send(std::move(response));
+  return response;
+}
+
+void SendReadable(Exchange& exchange, Response response) {
+  exchange.Send(Readable(exchange.request(), std::move(response)));
 }
 
 void SendJson(Exchange& exchange, int status, std::string json) {

@@ -20,6 +20,10 @@ inline std::shared_ptr<const std::string> Shared(std::string text) {
 
 // Whole; JSON that a person reads comes in lines.
 void SendReadable(Exchange& exchange, Response response);
+// The formatting of SendReadable alone. Any thread.
+Response Readable(const Request& request, Response response);
+// Whether Readable indents the JSON of a response to this request.
+bool IsForPeople(const Request& request);
 void SendJson(Exchange& exchange, int status, std::string json);
 
 // The metav1.Status of an error, in the form the client reads.

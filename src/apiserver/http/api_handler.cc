@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
+#include "absl/hash/hash.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -80,6 +82,18 @@ bool MayTakeLong(const Request& request, absl::string_view verb) {
   return request.body.size() > kLargeBody || verb == "list" || verb == "deletecollection";
 }
 
+// A user's long requests have a queue of their own, so that they do not delay its short ones. Many
+// programs share an administrator's kubeconfig, so there the user agent tells clients apart.
+FairScheduler::ClientId SchedulerClientOf(const Request& request, const RequestInfo& info,
+                                          const User& user) {
+  const bool admin = absl::c_linear_search(user.groups, kAdmins);
+  return absl::HashOf(user.name, admin ? request.Header("user-agent") : absl::string_view(),
+                      MayTakeLong(request, info.verb));
+}
+
+// Requests that failed authentication or authorization share one queue.
+constexpr FairScheduler::ClientId kUnauthorizedClients = 0;
+
 // What goes on for as long as both sides like, and answers at once.
 bool IsLongRunning(const RequestInfo& info) {
   static constexpr absl::string_view kStreams[] = {"attach", "exec", "log", "portforward", "proxy"};
@@ -122,23 +136,25 @@ bool Contains(std::span<const absl::string_view> verbs, absl::string_view verb) 
 
 ApiHandler::ApiHandler(Server* server, UvExecutor* loop, client::NodeDirectory* nodes,
                        Metrics* metrics, std::shared_ptr<const Access> access,
-                       std::shared_ptr<OpenApi> openapi)
+                       std::shared_ptr<OpenApi> openapi, std::shared_ptr<SeatPool> seats)
     : server_(server),
       loop_(loop),
       nodes_(nodes),
       metrics_(metrics),
       access_(WithAccounts(*access, server)),
       openapi_(std::move(openapi)),
-      next_stage_(std::make_shared<const std::function<void(Executor::Task)>>(
-          [loop, alive = alive_](Executor::Task stage) {
-            loop->PostInTurn([alive, stage = std::move(stage)]() mutable {
-              if (*alive) std::move(stage)();
-            });
-          })) {
+      scheduler_(std::make_shared<FairScheduler>(
+          loop, [loop](Executor::Task task) { loop->PostInTurn(std::move(task)); })),
+      flow_filter_(server, loop, metrics,
+                   seats != nullptr ? std::move(seats) : std::make_shared<SeatPool>(metrics),
+                   scheduler_) {
   server_->SetAuthorizer(access_->authorizer);
 }
 
-ApiHandler::~ApiHandler() { *alive_ = false; }
+ApiHandler::~ApiHandler() {
+  *alive_ = false;
+  scheduler_->Stop();
+}
 
 void ApiHandler::SetAddress(std::string address) {
   loop_->Post([this, alive = alive_, address = std::move(address)]() mutable {
@@ -172,24 +188,59 @@ void ApiHandler::Serve(const ExchangePtr& received, const RequestInfo& info,
                                    : received;
   if (exchange == nullptr) return;
   const Request& request = exchange->request();
+  absl::Duration timeout;
   if (request.HasQuery("timeout") && !IsLongRunning(info)) {
-    const auto timeout = ReadTimeout(request);
-    if (!timeout.ok()) return SendError(*exchange, timeout.status());
-    if (*timeout > absl::ZeroDuration()) AnswerWithin(*timeout, exchange, loop_);
+    const auto read = ReadTimeout(request);
+    if (!read.ok()) return SendError(*exchange, read.status());
+    timeout = *read;
+    if (timeout > absl::ZeroDuration()) AnswerWithin(timeout, exchange, loop_);
   }
-  if (!user.ok()) return SendError(*exchange, user.status());
+  // Errors wait for their turn too. That slows down a client that repeats its request at once.
+  if (!user.ok()) {
+    return scheduler_->Submit(kUnauthorizedClients,
+                              [exchange, error = user.status()] { SendError(*exchange, error); });
+  }
+  // As in Kubernetes, streams other than watches occupy no seat.
+  if (!request.whole || (IsLongRunning(info) && info.verb != "watch")) {
+    return Execute(exchange, info, *user);
+  }
+  flow_filter_.Admit(exchange, AttributesOf(**user, info, request.path), timeout,
+                     [this, alive = alive_, info, user = *user](const ExchangePtr& seated,
+                                                                const absl::Status& status) {
+                       if (!*alive) return;
+                       if (status.ok()) return Execute(seated, info, user);
+                       scheduler_->Submit(SchedulerClientOf(seated->request(), info, *user),
+                                          [seated, status] { SendError(*seated, status); });
+                     });
+}
+
+void ApiHandler::Schedule(FairScheduler::ClientId client, Exchange& exchange, Executor::Task work) {
+  const auto waiting = std::make_shared<Executor::Task>(std::move(work));
+  // The work holds the exchange, so the exchange must not hold the work.
+  exchange.OnClose([weak = std::weak_ptr<Executor::Task>(waiting)] {
+    if (const auto dropped = weak.lock()) *dropped = nullptr;
+  });
+  scheduler_->Submit(client, [waiting] {
+    if (*waiting != nullptr) std::exchange(*waiting, nullptr)();
+  });
+}
+
+void ApiHandler::Execute(const ExchangePtr& exchange, const RequestInfo& info,
+                         const UserPtr& user) {
+  const Request& request = exchange->request();
   if (!info.is_resource) {
-    if (!HandleMeta(exchange, **user)) HandleDiscovery(exchange, **user);
-    return;
+    return scheduler_->Submit(SchedulerClientOf(request, info, *user), [this, exchange, user] {
+      if (!HandleMeta(exchange, *user)) HandleDiscovery(exchange, *user);
+    });
   }
   // Who asks for revision 0 takes what is there. Whoever is connected, or asks whose a token is,
   // finds what was just created, and not what is gone.
   const bool reads = IsRead(request) || IsConnect(info.subresource) ||
                      info.subresource == "proxy" || info.resource == "tokenreviews";
   if (!reads || request.Query("resourceVersion") == "0") {
-    return Route(exchange, info, *user);
+    return Route(exchange, info, user);
   }
-  server_->Fresh(loop_, [this, alive = alive_, exchange, info, user = *user](absl::Status fresh) {
+  server_->Fresh(loop_, [this, alive = alive_, exchange, info, user](absl::Status fresh) {
     if (!*alive) return;
     if (!fresh.ok()) return SendError(*exchange, fresh);
     Route(exchange, info, user);
@@ -214,11 +265,13 @@ void ApiHandler::Route(const ExchangePtr& exchange, const RequestInfo& info, Use
       timeout.ok() && *timeout > absl::ZeroDuration()) {
     target->until = loop_->clock().Monotonic() + *timeout;
   }
-  if (!MayTakeLong(exchange->request(), info.verb)) {
-    return (*next_stage_)([this, exchange, target = *target] { HandleResource(exchange, target); });
+  const FairScheduler::ClientId client = SchedulerClientOf(exchange->request(), info, *user);
+  target->client = client;
+  auto work = [this, exchange, target = *std::move(target)] { HandleResource(exchange, target); };
+  if (MayTakeLong(exchange->request(), info.verb)) {
+    return Schedule(client, *exchange, std::move(work));
   }
-  long_work_.Do(target->user->name, *exchange,
-                [this, exchange, target = *target] { HandleResource(exchange, target); });
+  scheduler_->Submit(client, std::move(work));
 }
 
 // Of groups that are not its own Kubernetes knows no more than of any other path.
@@ -467,8 +520,7 @@ void ApiHandler::SendErrorOrAsk(const ExchangePtr& exchange, const Target& targe
     if (!*alive) return;
     if (!asked.ok()) return SendError(*exchange, asked);
     if (!target.name.empty()) return Read(exchange, target);
-    long_work_.Do(target.user->name, *exchange,
-                  [this, exchange, target] { Read(exchange, target); });
+    Schedule(target.client, *exchange, [this, exchange, target] { Read(exchange, target); });
   });
 }
 
@@ -556,6 +608,45 @@ std::vector<Piece> JsonList(const api::ResourceInfo& resource, const CustomVersi
   return out;
 }
 
+// Any thread.
+Response ListResponse(const Request& request, const api::ResourceInfo& resource,
+                      const Format& format, const client::ListResult& result,
+                      const std::vector<std::string>& warnings, absl::Time now) {
+  Response response;
+  response.headers.emplace_back("Content-Type", ContentType(format.encoding, false));
+  response.headers.emplace_back("Cache-Control", kPrivate);
+  AddDeprecation(format, resource, &response);
+  AddWarnings(warnings, &response);
+  if (format.as == "Table") {
+    TableOptions table;
+    table.version = format.version;
+    table.resource_version = absl::StrCat(result.revision);
+    table.continue_token = result.continue_token;
+    table.remaining = result.remaining;
+    table.custom = format.custom;
+    table.include = ReadIncludeObject(request);
+    response.body.push_back(Shared(TableJson(resource, result.items, table, now)));
+  } else if (format.encoding == Encoding::kProtobuf) {
+    response.body = ProtobufList(resource, format.partial(), result);
+  } else {
+    response.body = JsonList(resource, format.custom, format.partial(), result);
+  }
+  if (format.encoding == Encoding::kYaml) {
+    std::string whole;
+    for (const Piece& piece : response.body) absl::StrAppend(&whole, *piece);
+    const auto yaml = api::JsonToYaml(whole);
+    if (yaml.ok()) response.body = {Shared(*yaml)};
+  }
+  return Readable(request, std::move(response));
+}
+
+// Whether encoding the list may keep a loop busy for more than a few milliseconds.
+bool IsSlowToEncode(const Request& request, const Format& format, size_t items) {
+  constexpr size_t kManyItems = 200;
+  const bool reformats = format.encoding == Encoding::kYaml || IsForPeople(request);
+  return items >= kManyItems || (reformats && items > 1);
+}
+
 }  // namespace
 
 void ApiHandler::List(const ExchangePtr& exchange, const Target& target) {
@@ -585,38 +676,24 @@ void ApiHandler::SendList(const ExchangePtr& exchange, const Target& target,
   if (AsksForPasswordHashes(exchange->request())) {
     for (api::ObjectPtr& secret : result->items) secret = api::PasswordHashesOf(*secret);
   }
-  SendList(*exchange, *target.resource, *format, *result);
+  if (!IsSlowToEncode(exchange->request(), *format, result->items.size())) {
+    return SendList(*exchange, *target.resource, *format, *result);
+  }
+  const auto response = std::make_shared<Response>();
+  scheduler_->Offload(
+      target.client,
+      [response, &request = exchange->request(), target, format = *format,
+       list = *std::move(result), now = loop_->clock().Now()] {
+        *response = ListResponse(request, *target.resource, format, list, {}, now);
+      },
+      [exchange, response] { exchange->Send(std::move(*response)); });
 }
 
 void ApiHandler::SendList(Exchange& exchange, const api::ResourceInfo& resource,
                           const Format& format, const client::ListResult& result,
                           const std::vector<std::string>& warnings) {
-  Response response;
-  response.headers.emplace_back("Content-Type", ContentType(format.encoding, false));
-  response.headers.emplace_back("Cache-Control", kPrivate);
-  AddDeprecation(format, resource, &response);
-  AddWarnings(warnings, &response);
-  if (format.as == "Table") {
-    TableOptions table;
-    table.version = format.version;
-    table.resource_version = absl::StrCat(result.revision);
-    table.continue_token = result.continue_token;
-    table.remaining = result.remaining;
-    table.custom = format.custom;
-    table.include = ReadIncludeObject(exchange.request());
-    response.body.push_back(Shared(TableJson(resource, result.items, table, loop_->clock().Now())));
-  } else if (format.encoding == Encoding::kProtobuf) {
-    response.body = ProtobufList(resource, format.partial(), result);
-  } else {
-    response.body = JsonList(resource, format.custom, format.partial(), result);
-  }
-  if (format.encoding == Encoding::kYaml) {
-    std::string whole;
-    for (const Piece& piece : response.body) absl::StrAppend(&whole, *piece);
-    const auto yaml = api::JsonToYaml(whole);
-    if (yaml.ok()) response.body = {Shared(*yaml)};
-  }
-  SendReadable(exchange, std::move(response));
+  exchange.Send(
+      ListResponse(exchange.request(), resource, format, result, warnings, loop_->clock().Now()));
 }
 
 }  // namespace skiff::apiserver::http

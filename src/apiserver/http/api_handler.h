@@ -9,12 +9,13 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
+#include "apiserver/flow/fair_scheduler.h"
+#include "apiserver/flow/flow_filter.h"
 #include "apiserver/http/access.h"
 #include "apiserver/http/answer.h"
 #include "apiserver/http/discovery.h"
 #include "apiserver/http/extra_routes.h"
 #include "apiserver/http/fan_out.h"
-#include "apiserver/http/long_work.h"
 #include "apiserver/http/negotiate.h"
 #include "apiserver/http/request_info.h"
 #include "apiserver/http/transport.h"
@@ -34,11 +35,12 @@ namespace skiff::apiserver::http {
 
 class ApiHandler {
  public:
-  // Everything outlives it. `nodes` may be null: there are no logs then. `openapi`: the same for
-  // all who serve the same.
+  // Everything outlives it. `nodes` may be null: there are no logs then. `openapi` and `seats`: the
+  // same for all who serve the same. Without `seats` it has a pool of its own.
   ApiHandler(Server* server, UvExecutor* loop, client::NodeDirectory* nodes, Metrics* metrics,
              std::shared_ptr<const Access> access = std::make_shared<Access>(),
-             std::shared_ptr<OpenApi> openapi = std::make_shared<OpenApi>());
+             std::shared_ptr<OpenApi> openapi = std::make_shared<OpenApi>(),
+             std::shared_ptr<SeatPool> seats = nullptr);
   // On the loop, or once it has stopped.
   ~ApiHandler();
 
@@ -64,11 +66,15 @@ class ApiHandler {
     UserPtr user;
     HookedPtr hooked;                                 // For GetNow and ListNow.
     absl::Duration until = absl::InfiniteDuration();  // How long the client waits.
+    FairScheduler::ClientId client = 0;
   };
   using ExchangePtr = std::shared_ptr<Exchange>;
 
   void Serve(const ExchangePtr& exchange, const RequestInfo& info,
              const absl::StatusOr<UserPtr>& user);
+  void Execute(const ExchangePtr& exchange, const RequestInfo& info, const UserPtr& user);
+  // Runs `work` when `client` has its turn; not at all if the connection has closed by then.
+  void Schedule(FairScheduler::ClientId client, Exchange& exchange, Executor::Task work);
   bool HandleMeta(const ExchangePtr& exchange, const User& user);
   void HandleDiscovery(const ExchangePtr& exchange, const User& user);
   const Discovery& WhatIsServed();
@@ -128,7 +134,8 @@ class ApiHandler {
   Metrics* const metrics_;
   const std::shared_ptr<const Access> access_;
   const std::shared_ptr<OpenApi> openapi_;
-  LongWork long_work_{loop_};
+  const std::shared_ptr<FairScheduler> scheduler_;
+  FlowFilter flow_filter_;
   const std::shared_ptr<FanOut> fan_out_ = std::make_shared<FanOut>(loop_);
   std::string address_;
   ExtraRoutes* extra_routes_ = nullptr;
@@ -138,7 +145,6 @@ class ApiHandler {
   RequestMetrics request_metrics_{metrics_};
   // Answers that come after this object is gone find it so.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  const std::shared_ptr<const std::function<void(Executor::Task)>> next_stage_;
 };
 
 }  // namespace skiff::apiserver::http

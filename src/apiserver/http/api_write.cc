@@ -182,7 +182,10 @@ WriteOptions ApiHandler::WriteOptionsOf(const Target& target, bool dry_run,
   out.until = target.until;
   out.user = target.user;
   out.warnings = std::move(warnings);
-  out.next_stage = next_stage_;
+  out.next_stage = std::make_shared<const std::function<void(Executor::Task)>>(
+      [scheduler = scheduler_, client = target.client](Executor::Task stage) {
+        scheduler->Submit(client, std::move(stage));
+      });
   return out;
 }
 

@@ -69,13 +69,14 @@ void ApiThreads::Take(UniqueFd connection) {
 void ApiThreads::Serve(int member, const std::string& address, apiserver::Server* server,
                        std::function<bool()> leads) {
   std::vector<Notification> done(threads_.size());
+  const auto seats = std::make_shared<apiserver::SeatPool>(metrics_);
   for (size_t i = 0; i < threads_.size(); ++i) {
     threads_[i].loop->Post([&, i] {
       Thread& thread = threads_[i];
       thread.handlers.erase(member);
       if (server != nullptr) {
         auto handler = std::make_unique<apiserver::http::ApiHandler>(
-            server, thread.loop.get(), nodes_, metrics_, access_, openapi_);
+            server, thread.loop.get(), nodes_, metrics_, access_, openapi_, seats);
         handler->SetAddress(address);
         handler->SetExtraRoutes(extra_routes_);
         handler->SetTestHooks(test_hooks_);
