@@ -1,6 +1,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -15,6 +16,7 @@ namespace skiff::api {
 namespace {
 
 constexpr size_t kMaxOperations = 10'000;
+constexpr char kTestFailed[] = " failed: test failed";
 
 // What the operations of one patch may cost together: a few bytes can copy copies, or pass the same
 // many members again and again.
@@ -172,7 +174,7 @@ class Operation {
       return absl::OkStatus();
     }
     if (target == nullptr ? value.is_null() : *target == value) return absl::OkStatus();
-    return DoesNotApply(index_, absl::StrCat("testing value ", path_, " failed: test failed"));
+    return DoesNotApply(index_, absl::StrCat("testing value ", path_, kTestFailed));
   }
 
   absl::Status WithSource(const Pointer& path, JsonValue* root) {
@@ -251,6 +253,15 @@ absl::StatusOr<JsonValue> ParseInput(absl::string_view text, absl::string_view w
 }
 
 }  // namespace
+
+std::string PatchErrorCause(const absl::Status& status) {
+  const metav1::Status whole = ToMetaStatus(status);
+  return whole.details().causes().empty() ? whole.message() : whole.details().causes(0).message();
+}
+
+bool IsFailedPatchTest(const absl::Status& status) {
+  return !status.ok() && absl::EndsWith(PatchErrorCause(status), kTestFailed);
+}
 
 absl::StatusOr<std::string> JsonPatch(absl::string_view document, absl::string_view patch) {
   SKIFF_ASSIGN_OR_RETURN(JsonValue root, ParseInput(document, "the object"));

@@ -16,6 +16,10 @@ namespace skiff::api {
 
 // RFC 6902. Errors name the operation by its index, and the path. At most 10,000 operations.
 absl::StatusOr<std::string> JsonPatch(absl::string_view document, absl::string_view patch);
+// Whether JsonPatch failed because a `test` operation found another value.
+bool IsFailedPatchTest(const absl::Status& status);
+// The reason for an error of JsonPatch, which the message of a 422 does not give.
+std::string PatchErrorCause(const absl::Status& status);
 
 // RFC 7386.
 absl::StatusOr<std::string> MergePatch(absl::string_view document, absl::string_view patch);

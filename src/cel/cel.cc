@@ -30,13 +30,13 @@ Program::Program(std::unique_ptr<const Rep> rep) : rep_(std::move(rep)) {}
 Program::~Program() = default;
 
 absl::StatusOr<std::shared_ptr<const Program>> Program::Compile(
-    absl::string_view expression, const std::vector<Variable>& variables) {
+    absl::string_view expression, const std::vector<Variable>& variables, bool patch_types) {
   auto rep = std::make_unique<Rep>();
   rep->source = std::string(expression);
   rep->variables = variables;
   Issues issues(rep->source);
   rep->root = Parse(rep->source, &rep->arena, &issues);
-  if (rep->root != nullptr) rep->checked = Check(variables, rep->root.get(), &issues);
+  if (rep->root != nullptr) rep->checked = Check(variables, rep->root.get(), &issues, patch_types);
   if (issues.empty()) CheckLiterals(*rep->root, &rep->arena, &issues);
   if (!issues.empty()) {
     return absl::InvalidArgumentError(

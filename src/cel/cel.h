@@ -38,8 +38,10 @@ class Program {
   // kInvalidArgument: Kubernetes' text of all that is wrong, each with line, column and a mark
   // under the place:
   // `compilation failed: ERROR: <input>:1:5: undefined field 'b'\n | self.b\n | ....^`.
+  // `patch_types` declares those of patch_types.h.
   static absl::StatusOr<std::shared_ptr<const Program>> Compile(
-      absl::string_view expression, const std::vector<Variable>& variables);
+      absl::string_view expression, const std::vector<Variable>& variables,
+      bool patch_types = false);
   ~Program();
 
   // What it gives: dyn where that shows only at run time.

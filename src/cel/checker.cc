@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cel/functions.h"
+#include "cel/patch_types.h"
 #include "cel/unify.h"
 
 namespace skiff::cel {
@@ -43,7 +44,8 @@ std::string QualifiedName(const Expr& expr) {
 
 class Checker {
  public:
-  Checker(const std::vector<Variable>& variables, Issues* issues) : issues_(*issues) {
+  Checker(const std::vector<Variable>& variables, Issues* issues, bool patch_types)
+      : issues_(*issues), patch_types_(patch_types) {
     out_.used.resize(variables.size());
     for (const Variable& variable : variables) Declare(variable.name, variable.type);
   }
@@ -127,8 +129,7 @@ class Checker {
       case ExprKind::kMap:
         return MapType(expr);
       case ExprKind::kObject:
-        Undeclared(*expr, expr->name);
-        return Type(Kind::kError);
+        return ObjectType(expr);
       case ExprKind::kFold:
         return FoldType(expr);
       case ExprKind::kIndex:
@@ -193,7 +194,8 @@ class Checker {
       // `sets.contains(…)` is no member of anything.
       const std::string before = QualifiedName(*call->args[0]);
       const std::string full = absl::StrCat(before, ".", call->name);
-      if (!before.empty() && !FindFunction(full).empty()) {
+      const bool declared = patch_types_ || full != kEscapeKeyFunction;
+      if (!before.empty() && declared && !FindFunction(full).empty()) {
         call->name = full;
         call->member = false;
         call->args.erase(call->args.begin());
@@ -268,6 +270,28 @@ class Checker {
     if (!map->args.empty()) return Type::Map(key, value);
     const Type unknown = types_.Unknown();
     return Type::Map(unknown, types_.Unknown());
+  }
+
+  Type ObjectType(Expr* object) {
+    const std::optional<Type> type = patch_types_ ? FindPatchType(object->name) : std::nullopt;
+    if (!type) {
+      Undeclared(*object, object->name);
+      return Type(Kind::kError);
+    }
+    for (size_t i = 0; i < object->args.size(); i += 2) {
+      const Expr& name = *object->args[i];
+      Type given = Visit(object->args[i + 1].get());
+      if (object->optional_items[i / 2]) given = Held(*object->args[i + 1], given);
+      const Field* const field = type->fields()->Find(name.constant.text());
+      if (field == nullptr) {
+        issues_.Add(name.position, absl::StrCat("undefined field '", name.constant.text(), "'"));
+      } else if (!types_.Fits(given, field->type)) {
+        issues_.Add(name.position,
+                    absl::StrCat("expected type of field '", name.constant.text(), "' is '",
+                                 Text(field->type), "' but provided type is '", Text(given), "'"));
+      }
+    }
+    return *type;
   }
 
   // What the variables of a fold are: of a list its items, of a map its keys; where there are two
@@ -380,6 +404,7 @@ class Checker {
   }
 
   Issues& issues_;
+  const bool patch_types_;
   Unifier types_;
   std::vector<Variable> scope_;  // A variable's place is its slot.
   Checked out_;
@@ -387,8 +412,9 @@ class Checker {
 
 }  // namespace
 
-Checked Check(const std::vector<Variable>& variables, Expr* expression, Issues* issues) {
-  return Checker(variables, issues).Run(expression);
+Checked Check(const std::vector<Variable>& variables, Expr* expression, Issues* issues,
+              bool patch_types) {
+  return Checker(variables, issues, patch_types).Run(expression);
 }
 
 }  // namespace skiff::cel

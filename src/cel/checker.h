@@ -18,6 +18,7 @@ struct Checked {
 };
 
 // What does not fit is reported.
-Checked Check(const std::vector<Variable>& variables, Expr* expression, Issues* issues);
+Checked Check(const std::vector<Variable>& variables, Expr* expression, Issues* issues,
+              bool patch_types = false);
 
 }  // namespace skiff::cel

@@ -13,6 +13,7 @@ namespace skiff::cel {
 
 inline constexpr int kListCost = 10;  // To make one.
 inline constexpr int kMapCost = 30;
+inline constexpr int kObjectCost = 40;
 
 // Characters, bytes, items or entries; 1 of what has none of these.
 int64_t SizeOf(const Value& value);

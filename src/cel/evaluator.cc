@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "cel/cel.h"
 #include "cel/functions.h"
+#include "cel/patch_types.h"
 
 namespace skiff::cel {
 namespace {
@@ -76,7 +77,7 @@ Value Evaluator::Run(const Expr& expr) {
     case Expr::Kind::kFold:
       return RunFold(expr);
     case Expr::Kind::kObject:
-      break;
+      return MakePatchValue(expr.name, Map(expr), &arena_);
   }
   return Value::Error("no such overload");
 }

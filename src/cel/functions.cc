@@ -100,7 +100,7 @@ Table MakeTable() {
   Table table;
   for (const auto& rows : {OperatorRows(), ConversionRows(), StringRows(), RegexRows(), ListRows(),
                            TimeRows(), OptionalRows(), UrlRows(), AddressRows(), QuantityRows(),
-                           SemverRows(), NamedFormatRows(), AuthorizerRows()}) {
+                           SemverRows(), NamedFormatRows(), AuthorizerRows(), PatchRows()}) {
     AddAll(rows, &table);
   }
   return table;

@@ -69,5 +69,6 @@ absl::Span<const FunctionRow> QuantityRows();
 absl::Span<const FunctionRow> SemverRows();
 absl::Span<const FunctionRow> NamedFormatRows();
 absl::Span<const FunctionRow> AuthorizerRows();
+absl::Span<const FunctionRow> PatchRows();
 
 }  // namespace skiff::cel

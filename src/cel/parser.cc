@@ -295,13 +295,15 @@ class Parser {
     while (TakeIf(".")) absl::StrAppend(&full, ".", Take().text);
     const Token& open = Take();
     std::vector<ExprPtr> values;
+    std::vector<bool> optional;
     while (!failed_ && !now().Is("}")) {
-      TakeIf("?");
+      optional.push_back(TakeIf("?"));
       if (now().kind != Token::Kind::kName) {
         Unexpected(next().kind == Token::Kind::kName,
                    "{'}', ',', '?', IDENTIFIER, ESC_IDENTIFIER}");
       }
-      Take();
+      const Token& field = Take();
+      values.push_back(Constant(field, MakeString(&arena_, field.text)));
       Expect(":");
       values.push_back(Expression());
       if (!TakeIf(",")) break;
@@ -309,6 +311,7 @@ class Parser {
     Expect("}");
     ExprPtr out = Make(Kind::kObject, open, std::move(values));
     out->name = full;
+    out->optional_items = std::move(optional);
     return out;
   }
 

@@ -59,6 +59,9 @@ class Planner {
       case ExprKind::kMap:
         expr->cost = expr->kind == ExprKind::kList ? kListCost : kMapCost;
         return FoldIfConstant(expr);
+      case ExprKind::kObject:
+        expr->cost = kObjectCost;
+        return absl::OkStatus();
       case ExprKind::kCall:
         return VisitCall(expr);
       default:

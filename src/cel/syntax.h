@@ -47,7 +47,7 @@ struct Expr {
     kConditional,  // args[0] ? args[1] : args[2]
     kList,
     kMap,     // Key, value, key, value …
-    kObject,  // Name{…}: parsed, but there is no type that could be made so.
+    kObject,  // name{…}: field name as a constant, value, field name, value …
     kFold,    // args: what is walked over, the filter (may be null), the body.
     // What the planner makes of calls that the evaluator has a way of its own with:
     kIndex,   // args[0][args[1]]
@@ -62,7 +62,7 @@ struct Expr {
   int height = 1;         // Of the tree from here.
   std::string name;
   std::vector<std::unique_ptr<Expr>> args;
-  std::vector<bool> optional_items;      // Of lists and maps with `?`: by item, by entry.
+  std::vector<bool> optional_items;      // Of lists, maps, objects with `?`: by item, by entry.
   std::array<std::string, 2> variables;  // Of a fold; the second may be empty.
   Value constant;
 

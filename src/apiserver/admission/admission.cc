@@ -5,6 +5,7 @@
 
 #include "api/errors.h"
 #include "apiserver/admission/ingress_hosts.h"
+#include "apiserver/admission/mutating_policy.h"
 #include "apiserver/admission/node_restriction.h"
 #include "apiserver/admission/signer_rights.h"
 #include "base/status.h"
@@ -23,10 +24,9 @@ absl::Status MutateOnce(const AdmissionPlugins& plugins, bool part, const Admiss
   return absl::OkStatus();
 }
 
-// Only webhooks see to it that there is a second time.
+// Only webhooks and policies see to it that there is a second time.
 absl::Status MutateTwice(const AdmissionPlugins& plugins, bool part,
                          const AdmissionRequest& request, google::protobuf::Message* object) {
-  if (request.webhooks == nullptr) return MutateOnce(plugins, part, request, object);
   AdmissionRound round;
   AdmissionRequest in_round = request;
   in_round.round = &round;
@@ -62,6 +62,7 @@ AdmissionPlugins DefaultAdmission(AdmissionPlugins own) {
       {"RoleGrants", nullptr, CheckRoleGrants},
   };
   std::move(own.begin(), own.end(), std::back_inserter(out));
+  out.push_back(MutatingAdmissionPolicies());
   out.push_back(MutatingWebhooks());
   out.push_back(ValidatingAdmissionPolicies());
   out.push_back(ValidatingWebhooks());

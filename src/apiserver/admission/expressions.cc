@@ -168,7 +168,7 @@ Expression CompileExpression(absl::string_view source, const ExpressionScope& sc
                              std::initializer_list<Kind> results) {
   Expression out;
   out.source = std::string(source);
-  auto program = cel::Program::Compile(source, Declarations(scope));
+  auto program = cel::Program::Compile(source, Declarations(scope), scope.patch_types);
   if (!program.ok()) {
     out.error = std::string(program.status().message());
     return out;

@@ -28,6 +28,7 @@ namespace skiff::apiserver {
 struct ExpressionScope {
   bool params = false;
   bool authorizer = true;  // And authorizer.requestResource.
+  bool patch_types = false;  // Object{...} and JSONPatch{...}.
   // What `variables` holds: those that come before the expression. Null: there is no such name.
   const std::vector<cel::Field>* variables = nullptr;
   // Of object and oldObject, and of params, where they are known.
@@ -90,6 +91,8 @@ class RequestValues {
   // What it costs is taken off `budget`. kInvalidArgument in Kubernetes' words; kResourceExhausted:
   // the budget is spent.
   absl::StatusOr<cel::Value> Evaluate(const Expression& expression, int64_t* budget);
+  // For reading the lists and maps that Evaluate returns.
+  cel::Arena* arena() { return &arena_; }
 
  private:
   class Checker;

@@ -13,8 +13,6 @@ namespace skiff::apiserver {
 namespace {
 
 using admissionregistrationv1::ParamKind;
-using ParamPolicy = admissionregistrationv1::ValidatingAdmissionPolicy;
-using ParamBinding = admissionregistrationv1::ValidatingAdmissionPolicyBinding;
 
 // What is not known of the kind is asked for as a whole.
 bool MayRead(const AdmissionRequest& request, const ParamKind* kind, Attributes asked) {
@@ -37,6 +35,7 @@ absl::Status MayNotRead(const AdmissionRequest& request, const char* field,
                         absl::StrCat("user ", request.user.name, " ", detail)}});
 }
 
+template <typename ParamPolicy>
 absl::Status CheckKindAccess(const AdmissionRequest& request, const ParamPolicy& policy) {
   if (!policy.spec().has_param_kind()) return absl::OkStatus();
   const ParamKind& kind = policy.spec().param_kind();
@@ -56,6 +55,7 @@ absl::Status CheckKindAccess(const AdmissionRequest& request, const ParamPolicy&
                                  kind.kind(), ", apiVersion=", kind.api_version(), ")"));
 }
 
+template <typename ParamPolicy, typename ParamBinding>
 absl::Status CheckRefAccess(const AdmissionRequest& request, const ParamBinding& binding) {
   const auto& spec = binding.spec();
   if (!spec.has_param_ref()) return absl::OkStatus();
@@ -81,6 +81,16 @@ absl::Status CheckRefAccess(const AdmissionRequest& request, const ParamBinding&
                                  "\" permission on the object referenced by paramRef"));
 }
 
+template <typename ParamPolicy, typename ParamBinding>
+absl::Status CheckAccessOfKinds(const AdmissionRequest& request,
+                                const google::protobuf::Message& object) {
+  if (object.GetDescriptor() == ParamPolicy::descriptor()) {
+    return CheckKindAccess(request, static_cast<const ParamPolicy&>(object));
+  }
+  if (object.GetDescriptor() != ParamBinding::descriptor()) return absl::OkStatus();
+  return CheckRefAccess<ParamPolicy>(request, static_cast<const ParamBinding&>(object));
+}
+
 }  // namespace
 
 absl::Status CheckParamAccess(const AdmissionRequest& request,
@@ -89,10 +99,13 @@ absl::Status CheckParamAccess(const AdmissionRequest& request,
   const bool master =
       request.user.is_part || std::find(groups.begin(), groups.end(), kAdmins) != groups.end();
   if (master || object == nullptr) return absl::OkStatus();
-  if (object->GetDescriptor() == ParamPolicy::descriptor()) {
-    return CheckKindAccess(request, static_cast<const ParamPolicy&>(*object));
-  }
-  return CheckRefAccess(request, static_cast<const ParamBinding&>(*object));
+  namespace v1 = admissionregistrationv1;
+  absl::Status status =
+      CheckAccessOfKinds<v1::ValidatingAdmissionPolicy, v1::ValidatingAdmissionPolicyBinding>(
+          request, *object);
+  status.Update(CheckAccessOfKinds<v1::MutatingAdmissionPolicy, v1::MutatingAdmissionPolicyBinding>(
+      request, *object));
+  return status;
 }
 
 }  // namespace skiff::apiserver

@@ -22,19 +22,6 @@ using PolicySpec = admissionregistrationv1::ValidatingAdmissionPolicySpec;
 // So many kinds are looked at for each of a policy's rules.
 constexpr size_t kMostKinds = 10;
 
-// Compiles the variables of a policy, each with those before it; `fields` gets their types.
-std::vector<NamedExpression> CompileVariables(const PolicySpec& spec, const ExpressionScope& scope,
-                                              std::vector<cel::Field>* fields) {
-  std::vector<NamedExpression> out;
-  for (const auto& variable : spec.variables()) {
-    Expression one = CompileExpression(variable.expression(), scope, {});
-    const Type type = one.program == nullptr ? Type() : one.program->type();
-    out.push_back({variable.name(), std::move(one)});
-    fields->push_back({variable.name(), type});
-  }
-  return out;
-}
-
 struct TypedKind {
   const api::ResourceInfo* resource;
   const CustomVersion* custom = nullptr;  // Of a custom resource.
@@ -103,7 +90,7 @@ class TypeChecker {
         scope_.params_type = TypeOf(params);
       }
     }
-    CompileVariables(spec, scope_, &fields_);
+    CompileVariables(spec.variables(), scope_, &fields_);
   }
 
   // Empty: it fits.
@@ -122,6 +109,25 @@ class TypeChecker {
 
 }  // namespace
 
+bool IsPolicyOrBinding(const api::ResourceInfo& resource) {
+  return &resource == &api::ResourceOf<admissionregistrationv1::ValidatingAdmissionPolicy>() ||
+         &resource == &api::ResourceOf<admissionregistrationv1::ValidatingAdmissionPolicyBinding>() ||
+         &resource == &api::ResourceOf<admissionregistrationv1::MutatingAdmissionPolicy>() ||
+         &resource == &api::ResourceOf<admissionregistrationv1::MutatingAdmissionPolicyBinding>();
+}
+
+std::vector<NamedExpression> CompileVariables(const PolicyVariables& variables, const ExpressionScope& scope,
+                                              std::vector<cel::Field>* fields) {
+  std::vector<NamedExpression> out;
+  for (const auto& variable : variables) {
+    Expression one = CompileExpression(variable.expression(), scope, {});
+    const Type type = one.program == nullptr ? Type() : one.program->type();
+    out.push_back({variable.name(), std::move(one)});
+    fields->push_back({variable.name(), type});
+  }
+  return out;
+}
+
 std::shared_ptr<const AdmissionPolicy> CompilePolicy(api::ObjectPtr object) {
   const cel::PatternScope patterns;
   auto out = std::make_shared<AdmissionPolicy>();
@@ -132,7 +138,7 @@ std::shared_ptr<const AdmissionPolicy> CompilePolicy(api::ObjectPtr object) {
   ExpressionScope scope;
   scope.params = spec.has_param_kind();
   if (!spec.variables().empty()) scope.variables = &fields;
-  out->variables = CompileVariables(spec, scope, &fields);
+  out->variables = CompileVariables(spec.variables(), scope, &fields);
   for (const auto& condition : spec.match_conditions()) {
     out->conditions.push_back(
         {condition.name(), CompileExpression(condition.expression(), scope, {Kind::kBool})});

@@ -35,8 +35,17 @@ struct AdmissionPolicy {
 
 std::shared_ptr<const AdmissionPolicy> CompilePolicy(api::ObjectPtr object);
 
-// What is wrong with a ValidatingAdmissionPolicy or a ValidatingAdmissionPolicyBinding, its
-// metadata aside; nothing if `object` is neither.
+// Whether it is one of the four kinds, validating or mutating, to which no policy applies.
+bool IsPolicyOrBinding(const api::ResourceInfo& resource);
+
+using PolicyVariables = google::protobuf::RepeatedPtrField<admissionregistrationv1::Variable>;
+// Compiles the variables of a policy, each with those before it; `fields` gets their types.
+std::vector<NamedExpression> CompileVariables(const PolicyVariables& variables,
+                                              const ExpressionScope& scope,
+                                              std::vector<cel::Field>* fields);
+
+// What is wrong with a validating or mutating policy or binding, its metadata aside; nothing if
+// `object` is of another kind.
 std::vector<api::FieldError> CheckAdmissionPolicy(const google::protobuf::Message& object);
 std::vector<api::FieldError> CheckAdmissionPolicyStatus(const google::protobuf::Message& object);
 

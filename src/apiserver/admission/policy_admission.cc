@@ -7,9 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
-#include "api/selector.h"
 #include "apiserver/admission/compiled_objects.h"
 #include "apiserver/admission/policy.h"
+#include "apiserver/admission/policy_params.h"
 #include "apiserver/admission/request_match.h"
 #include "apiserver/admission/seen_request.h"
 #include "base/status.h"
@@ -44,49 +44,6 @@ absl::Status StatusOf(const AdmissionRequest& request, const Refusal& refusal) {
   status.set_reason(reason);
   status.mutable_details()->add_causes()->set_message(refusal.message);
   return api::FromMetaStatus(status);
-}
-
-// What a policy with that binding is to know besides the request: null, or each of its parameters.
-absl::StatusOr<std::vector<api::ObjectPtr>> FindParams(const AdmissionPolicy& policy,
-                                                       const PolicyBinding& binding,
-                                                       const AdmissionRequest& request) {
-  const auto& kind = policy.spec->param_kind();
-  const auto& wanted = binding.spec().param_ref();
-  if (!policy.spec->has_param_kind() || !binding.spec().has_param_ref()) {
-    return std::vector<api::ObjectPtr>{nullptr};
-  }
-  const api::ResourceInfo* resource = request.find_kind(kind.api_version(), kind.kind());
-  if (resource == nullptr) {
-    return absl::NotFoundError(
-        absl::StrCat("paramKind kind `&ParamKind{APIVersion:", kind.api_version(),
-                     ",Kind:", kind.kind(), ",}` not known"));
-  }
-  std::string name_space = wanted.namespace_();
-  if (!resource->namespaced && !name_space.empty()) {
-    return absl::InvalidArgumentError(
-        "paramRef.namespace must not be provided for a cluster-scoped `paramKind`");
-  }
-  if (resource->namespaced && name_space.empty()) name_space = NamespaceOf(request);
-  if (resource->namespaced && name_space.empty()) {
-    return absl::InvalidArgumentError(
-        "cannot use namespaced paramRef in policy binding that matches cluster-scoped resources");
-  }
-  std::vector<api::ObjectPtr> out;
-  if (!wanted.name().empty()) {
-    api::ObjectPtr found = request.find(*resource, name_space, wanted.name());
-    if (found != nullptr) out.push_back(std::move(found));
-  } else {
-    SKIFF_ASSIGN_OR_RETURN(const api::LabelSelector selector,
-                           api::LabelSelector::FromProto(wanted.selector()));
-    request.list(*resource, name_space, [&](const api::ObjectPtr& one) {
-      if (selector.Matches(one->meta().labels())) out.push_back(one);
-    });
-  }
-  if (out.empty() && wanted.parameter_not_found_action() == "Deny") {
-    return absl::NotFoundError(
-        "no params found for policy binding with `Deny` parameterNotFoundAction");
-  }
-  return out;
 }
 
 // One policy, with one binding and one parameter: what is wrong with the request.
@@ -173,7 +130,7 @@ class PolicyRun {
       if (!meant.ok()) return Misconfigured(policy, &binding, meant.status());
       if (*meant == nullptr) return;
     }
-    const auto params = FindParams(policy, binding, request_);
+    const auto params = FindParams(*policy.spec, binding.spec(), request_);
     if (!params.ok()) return Misconfigured(policy, &binding, params.status());
     for (const api::ObjectPtr& param : *params) {
       SeenRequest& seen = SeenAs(resource);
@@ -235,7 +192,7 @@ AdmissionPlugin ValidatingAdmissionPolicies() {
     static const api::ResourceInfo& policies = api::ResourceOf<Policy>();
     static const api::ResourceInfo& bindings = api::ResourceOf<PolicyBinding>();
     // No policy is held to policies: who shuts himself out must be able to come in again.
-    if (request.resource == &policies || request.resource == &bindings) {
+    if (IsPolicyOrBinding(*request.resource)) {
       if (request.operation == AdmissionRequest::Operation::kDelete) cache->Forget(request.name);
       return request.subresource.empty() ? CheckParamAccess(request, object) : absl::OkStatus();
     }

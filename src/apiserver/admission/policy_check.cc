@@ -10,6 +10,7 @@
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
 #include "apiserver/admission/match_check.h"
+#include "apiserver/admission/mutating_policy.h"
 #include "apiserver/admission/policy.h"
 #include "cel/patterns.h"
 #include "cel/reserved_words.h"
@@ -24,6 +25,8 @@ using cel::Kind;
 using RuleNames = google::protobuf::RepeatedPtrField<std::string>;
 using CheckedPolicy = admissionregistrationv1::ValidatingAdmissionPolicy;
 using CheckedBinding = admissionregistrationv1::ValidatingAdmissionPolicyBinding;
+using CheckedMutatingPolicy = admissionregistrationv1::MutatingAdmissionPolicy;
+using CheckedMutatingBinding = admissionregistrationv1::MutatingAdmissionPolicyBinding;
 
 constexpr int kMostAnnotations = 20;
 constexpr size_t kLongestAnnotation = 5 << 10;
@@ -82,9 +85,8 @@ void CheckParamKind(const admissionregistrationv1::ParamKind& kind, const Path& 
   }
 }
 
-void CheckVariables(const CheckedPolicy& policy, const AdmissionPolicy& compiled, const Path& path,
-                    ErrorList* errors) {
-  const auto& variables = policy.spec().variables();
+void CheckVariables(const PolicyVariables& variables, const std::vector<NamedExpression>& compiled,
+                    const Path& path, ErrorList* errors) {
   for (int i = 0; i < variables.size(); ++i) {
     const std::string& name = variables[i].name();
     if (IsBlankText(name)) {
@@ -95,7 +97,7 @@ void CheckVariables(const CheckedPolicy& policy, const AdmissionPolicy& compiled
     if (IsBlankText(variables[i].expression())) {
       errors->Required(path[i] / "expression", "expression is not specified");
     } else {
-      CheckCompiled(compiled.variables[i].expression, path[i] / "expression", errors);
+      CheckCompiled(compiled[i].expression, path[i] / "expression", errors);
     }
   }
 }
@@ -153,9 +155,10 @@ void CheckAuditAnnotations(const CheckedPolicy& policy, const AdmissionPolicy& c
   }
 }
 
-void CheckPolicy(const CheckedPolicy& policy, const Path& path, ErrorList* errors) {
-  const cel::PatternScope patterns;
-  const auto& spec = policy.spec();
+// The fields that validating and mutating policies have in common.
+template <typename Spec>
+void CheckSharedPolicyFields(const Spec& spec, const std::vector<NamedExpression>& variables,
+                             const Path& path, ErrorList* errors) {
   errors->OneOfRequired(path / "failurePolicy", spec.failure_policy(), {"Fail", "Ignore"});
   if (spec.has_param_kind()) CheckParamKind(spec.param_kind(), path / "paramKind", errors);
   if (!spec.has_match_constraints()) {
@@ -166,14 +169,20 @@ void CheckPolicy(const CheckedPolicy& policy, const Path& path, ErrorList* error
       errors->Required(path / "matchConstraints" / "resourceRules");
     }
   }
-  api::MessagePtr copy(policy.New());
-  copy->CopyFrom(policy);
-  const auto compiled = CompilePolicy(api::Object::Make(std::move(copy)));
   // They are asked before anything else of the policy: its variables are not there yet.
   ExpressionScope scope;
   scope.params = spec.has_param_kind();
   CheckMatchConditions(spec.match_conditions(), scope, path / "matchConditions", errors);
-  CheckVariables(policy, *compiled, path / "variables", errors);
+  CheckVariables(spec.variables(), variables, path / "variables", errors);
+}
+
+void CheckPolicy(const CheckedPolicy& policy, const Path& path, ErrorList* errors) {
+  const cel::PatternScope patterns;
+  const auto& spec = policy.spec();
+  api::MessagePtr copy(policy.New());
+  copy->CopyFrom(policy);
+  const auto compiled = CompilePolicy(api::Object::Make(std::move(copy)));
+  CheckSharedPolicyFields(spec, compiled->variables, path, errors);
   if (spec.validations().empty() && spec.audit_annotations().empty()) {
     for (const char* member : {"validations", "auditAnnotations"}) {
       errors->Required(path / member,
@@ -218,8 +227,8 @@ void CheckActions(const RuleNames& actions, const Path& path, ErrorList* errors)
   if (actions.empty()) errors->Required(path, "at least one validation action is required");
 }
 
-void CheckPolicyBinding(const CheckedBinding& binding, const Path& path, ErrorList* errors) {
-  const auto& spec = binding.spec();
+template <typename Spec>
+void CheckSharedBindingFields(const Spec& spec, const Path& path, ErrorList* errors) {
   if (spec.policy_name().empty()) {
     errors->Required(path / "policyName");
   } else {
@@ -230,7 +239,54 @@ void CheckPolicyBinding(const CheckedBinding& binding, const Path& path, ErrorLi
   if (spec.has_match_resources()) {
     CheckMatchResources(spec.match_resources(), path / "matchResources", errors);
   }
-  CheckActions(spec.validation_actions(), path / "validationActions", errors);
+}
+
+// A delete has no object to mutate.
+void CheckMutatedOperations(const MatchResources& match, const Path& path, ErrorList* errors) {
+  for (const auto& rule : match.resource_rules()) {
+    for (const std::string& operation : rule.rule_with_operations().operations()) {
+      errors->OneOf(path / "resourceRules" / "operations", operation,
+                    {"*", "CONNECT", "CREATE", "UPDATE"});
+    }
+  }
+}
+
+void CheckMutation(const admissionregistrationv1::Mutation& mutation,
+                   const CompiledMutation& compiled, const Path& path, ErrorList* errors) {
+  const std::string& type = mutation.patch_type();
+  errors->OneOfRequired(path / "patchType", type, {"ApplyConfiguration", "JSONPatch"});
+  if (type != "ApplyConfiguration" && type != "JSONPatch") return;
+  const auto check = [&](const char* member, bool present, bool wanted) {
+    const std::string when = absl::StrCat(" be specified when patchType is ", type);
+    if (!wanted) {
+      if (present) errors->Invalid(path / member, absl::StrCat("{", member, "}"), "must not" + when);
+    } else if (!present) {
+      errors->Required(path / member, "must" + when);
+    } else if (IsBlankText(compiled.expression.source)) {
+      errors->Required(path / member / "expression");
+    } else {
+      CheckCompiled(compiled.expression, path / member / "expression", errors);
+    }
+  };
+  check("applyConfiguration", mutation.has_apply_configuration(), !compiled.is_json_patch);
+  check("jsonPatch", mutation.has_json_patch(), compiled.is_json_patch);
+}
+
+void CheckMutatingPolicy(const CheckedMutatingPolicy& policy, const Path& path, ErrorList* errors) {
+  const cel::PatternScope patterns;
+  const auto& spec = policy.spec();
+  const auto compiled =
+      CompileMutatingPolicy(api::Object::Make(std::make_unique<CheckedMutatingPolicy>(policy)));
+  CheckSharedPolicyFields(spec, compiled->variables, path, errors);
+  CheckMutatedOperations(spec.match_constraints(), path / "matchConstraints", errors);
+  if (spec.mutations().empty()) {
+    errors->Required(path / "mutations", "mutations must contain at least one item");
+  }
+  for (int i = 0; i < spec.mutations_size(); ++i) {
+    CheckMutation(spec.mutations(i), compiled->mutations[i], (path / "mutations")[i], errors);
+  }
+  errors->OneOfRequired(path / "reinvocationPolicy", spec.reinvocation_policy(),
+                        {"IfNeeded", "Never"});
 }
 
 }  // namespace
@@ -240,7 +296,15 @@ std::vector<api::FieldError> CheckAdmissionPolicy(const google::protobuf::Messag
   if (object.GetDescriptor() == CheckedPolicy::descriptor()) {
     CheckPolicy(static_cast<const CheckedPolicy&>(object), Path("spec"), &errors);
   } else if (object.GetDescriptor() == CheckedBinding::descriptor()) {
-    CheckPolicyBinding(static_cast<const CheckedBinding&>(object), Path("spec"), &errors);
+    const auto& spec = static_cast<const CheckedBinding&>(object).spec();
+    CheckSharedBindingFields(spec, Path("spec"), &errors);
+    CheckActions(spec.validation_actions(), Path("spec.validationActions"), &errors);
+  } else if (object.GetDescriptor() == CheckedMutatingPolicy::descriptor()) {
+    CheckMutatingPolicy(static_cast<const CheckedMutatingPolicy&>(object), Path("spec"), &errors);
+  } else if (object.GetDescriptor() == CheckedMutatingBinding::descriptor()) {
+    const auto& spec = static_cast<const CheckedMutatingBinding&>(object).spec();
+    CheckSharedBindingFields(spec, Path("spec"), &errors);
+    CheckMutatedOperations(spec.match_resources(), Path("spec.matchResources"), &errors);
   }
   return std::move(errors).Take();
 }

@@ -5,17 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
-#include "api/custom_kind.h"
-#include "api/defaulting.h"
 #include "api/errors.h"
 #include "api/patch.h"
 #include "api/same.h"
-#include "api/scale.h"
-#include "api/versions.h"
 #include "apiserver/admission/compiled_objects.h"
+#include "apiserver/admission/mutated_object.h"
 #include "apiserver/admission/request_match.h"
 #include "apiserver/admission/webhook_review.h"
-#include "apiserver/custom/conversions.h"
 #include "base/status.h"
 
 namespace skiff::apiserver {
@@ -40,11 +36,6 @@ std::vector<WebhookPtr> WebhooksFor(const AdmissionRequest& request,
     out.insert(out.end(), configuration->webhooks.begin(), configuration->webhooks.end());
   });
   return out;
-}
-
-// Whether what was made of the request so far is void.
-bool AwaitsConversion(const AdmissionRequest& request) {
-  return request.conversions != nullptr && request.conversions->open();
 }
 
 // As which resource the webhook is to see the request; null: not at all.
@@ -98,26 +89,6 @@ void Warn(const std::vector<std::string>& warnings, const AdmissionRequest& requ
   }
 }
 
-// Defaults, as whoever decodes an object sets them.
-void CompleteSeen(const AdmissionRequest& request, const api::ResourceInfo& resource,
-                  Message* object) {
-  if (!api::IsCustom(*object)) return api::SetDefaults(object);
-  request.custom->definition->Find(resource.version)->Complete(object, nullptr);
-}
-
-// `object` gets what `now` holds, in place: who holds the object may hold its metadata as well.
-void TakeContent(Message* now, Message* object) {
-  metav1::ObjectMeta* const meta = api::MutableMetaOf(object);
-  if (meta == nullptr) return object->GetReflection()->Swap(object, now);
-  std::vector<const google::protobuf::FieldDescriptor*> fields;
-  const google::protobuf::Descriptor* const type = object->GetDescriptor();
-  for (int i = 0; i < type->field_count(); ++i) {
-    if (type->field(i)->number() != 1) fields.push_back(type->field(i));
-  }
-  object->GetReflection()->SwapFields(object, now, fields);
-  meta->Swap(api::MutableMetaOf(now));
-}
-
 // Whether the patch changed anything.
 absl::StatusOr<bool> ApplyAnswer(const AdmissionWebhook& webhook, const AdmissionRequest& request,
                                  const SeenRequest& seen, const std::string& patch,
@@ -133,24 +104,7 @@ absl::StatusOr<bool> ApplyAnswer(const AdmissionWebhook& webhook, const Admissio
   api::MessagePtr now(seen.object()->New());
   const absl::Status decoded = api::DecodeJson(*patched, now.get());
   if (!decoded.ok()) return api::InternalError(decoded.message());
-  CompleteSeen(request, seen.resource(), now.get());
-  if (api::LooksSame(*now, *seen.object())) return false;
-  if (seen.object() == object) {
-    TakeContent(now.get(), object);
-  } else if (request.subresource == "scale") {
-    const int32_t replicas = static_cast<const autoscalingv1::Scale&>(*now).spec().replicas();
-    if (request.custom != nullptr) {
-      request.custom->SetReplicas(replicas, object);
-    } else {
-      api::SetReplicas(object, replicas);
-    }
-  } else {
-    const api::MessagePtr own = InVersion(request, *request.resource, *now);
-    if (AwaitsConversion(request)) return AwaitWebhooks();
-    CompleteSeen(request, *request.resource, own.get());
-    TakeContent(own.get(), object);
-  }
-  return true;
+  return TakeMutated(request, seen, std::move(now), object);
 }
 
 // Null: the answer is not there yet.

@@ -42,7 +42,9 @@ bool Server::HaveConverter(const std::vector<client::Write>& writes,
 bool Server::MayHaveConvertedParams(const store::Snapshot& snapshot) const {
   static const auto* const bindings = new std::string(
       store::Prefix(api::ResourceOf<admissionregistrationv1::ValidatingAdmissionPolicyBinding>()));
-  if (snapshot.Count(*bindings) == 0) return false;
+  static const auto* const mutating_bindings = new std::string(
+      store::Prefix(api::ResourceOf<admissionregistrationv1::MutatingAdmissionPolicyBinding>()));
+  if (snapshot.Count(*bindings) == 0 && snapshot.Count(*mutating_bindings) == 0) return false;
   const std::vector<CustomDefinitionPtr> all = catalogue_.All(snapshot);
   return std::any_of(all.begin(), all.end(),
                      [](const CustomDefinitionPtr& one) { return one->converter.has_value(); });
