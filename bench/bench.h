@@ -48,6 +48,7 @@ absl::StatusOr<Result> Idle();
 absl::StatusOr<Result> ApiCreate(const Options& options);
 absl::StatusOr<Result> ApiGet(const Options& options);
 absl::StatusOr<Result> ApiList(const Options& options);
+absl::StatusOr<Result> ApiFlood(const Options& options);
 absl::StatusOr<Result> Ssa(const Options& options);
 absl::StatusOr<Result> WatchFanout(const Options& options);
 absl::StatusOr<Result> StorePut(const Options& options);

@@ -42,6 +42,7 @@ constexpr Bench kBenches[] = {
     {"api-create", "pods created a second, beside etcd's puts", &ApiCreate},
     {"api-get", "reads of a pod a second, in each form, beside etcd", &ApiGet},
     {"api-list", "lists of many pods, in each form", &ApiList},
+    {"api-flood", "the p99 of a GET while another client floods the API server", &ApiFlood},
     {"ssa", "server-side applies a second", &Ssa},
     {"scheduler-decisions", "scheduling decisions a second, in process, for each kind of rule",
      &Always<&SchedulerDecisions>},

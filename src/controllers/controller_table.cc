@@ -10,6 +10,7 @@
 #include "controllers/pod_certificates.h"
 #include "controllers/queue/queue_controller.h"
 #include "controllers/storage/storage_controllers.h"
+#include "controllers/storage_migration.h"
 
 namespace skiff::controllers {
 
@@ -29,6 +30,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"persistentvolume-binder-controller", MakeVolumeBinder},
       {"podcertificaterequest-cleaner-controller", MakePodCertificateRequestCleaner},
       {"service-lb-controller", MakeLoadBalancerController},
+      {"storage-version-migrator-controller", MakeStorageMigrationController},
   };
   return *kRows;
 }

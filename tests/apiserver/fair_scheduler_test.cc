@@ -1,88 +1,84 @@
-// Whose turn it is, where requests take long.
-#include <catch2/catch.hpp>
-#include <string>
-#include <vector>
+// The order in which an API thread runs the tasks of its clients, in virtual time.
+#include "apiserver/flow/fair_scheduler.h"
 
-#include "apiserver/http/long_work.h"
+#include <catch2/catch.hpp>
+#include <memory>
+#include <string>
+
 #include "base/sim_executor.h"
 
-namespace skiff::apiserver::http {
+namespace skiff::apiserver {
 namespace {
 
-// A request whose client can go.
-class Asked final : public Exchange {
- public:
-  void Go() { std::exchange(on_close_, nullptr)(); }
-
-  const Request& request() const override { return request_; }
-  const TlsSession* tls() const override { return nullptr; }
-  void ReadBody(BodySink) override {}
-  void PauseBody(bool) override {}
-  void Send(Response) override {}
-  void Start(Response) override {}
-  bool Write(std::vector<Piece>) override { return true; }
-  void Finish() override {}
-  size_t queued_bytes() const override { return 0; }
-  void OnTaken(std::function<void()>) override {}
-  std::shared_ptr<Duplex> Upgrade(Response) override { return nullptr; }
-  void OnClose(std::function<void()> callback) override { on_close_ = std::move(callback); }
-
- private:
-  Request request_;
-  std::function<void()> on_close_;
-};
-
-struct Shift {
+struct ScheduledLoop {
   Simulation simulation{1};
   std::unique_ptr<Executor> loop = simulation.NewLoop();
-  LongWork long_work{loop.get()};
+  std::shared_ptr<FairScheduler> scheduler = std::make_shared<FairScheduler>(
+      loop.get(), [this](Executor::Task task) { loop->Post(std::move(task)); });
   std::string done;
 
-  void Ask(const std::string& user, Asked& asked, absl::Duration takes) {
-    long_work.Do(user, asked, [this, user, takes] {
-      done += user;
-      simulation.Skip(takes, {});
-    });
+  void Submit(char client, int count, absl::Duration takes, size_t response_bytes = 0) {
+    for (int i = 0; i < count; ++i) {
+      scheduler->Submit(client, [this, client, takes, response_bytes] {
+        done += client;
+        scheduler->ChargeResponse(response_bytes);
+        simulation.Skip(takes, {});
+      });
+    }
   }
 };
 
-TEST_CASE("EachUserHasATurn") {
-  Shift shift;
-  Asked asked;
-  for (int i = 0; i < 4; ++i) shift.Ask("a", asked, absl::Milliseconds(100));
-  for (int i = 0; i < 2; ++i) shift.Ask("b", asked, absl::Milliseconds(100));
-  CHECK(shift.done == "a");
-  shift.simulation.RunFor(absl::Seconds(1));
-  CHECK(shift.done == "aababa");
+TEST_CASE("ClientsWithEqualTasksAlternate") {
+  ScheduledLoop test;
+  test.Submit('a', 4, absl::Milliseconds(100));
+  test.Submit('b', 2, absl::Milliseconds(100));
+  test.simulation.RunFor(absl::Seconds(1));
+  CHECK(test.done == "ababaa");
 }
 
-TEST_CASE("BetweenLongTurnsOthersHaveTime") {
-  Shift shift;
-  Asked asked;
-  for (int i = 0; i < 3; ++i) shift.Ask("a", asked, absl::Milliseconds(100));
-  shift.loop->PostAfter(absl::Milliseconds(10), [&] { shift.done += "-"; });
-  shift.simulation.RunFor(absl::Seconds(1));
-  CHECK(shift.done == "a-aa");
+TEST_CASE("ClientsShareTimeAndNotTurns") {
+  ScheduledLoop test;
+  test.Submit('a', 3, absl::Milliseconds(3));
+  test.Submit('b', 6, absl::Milliseconds(1));
+  test.simulation.RunFor(absl::Seconds(1));
+  CHECK(test.done == "abbbabbba");
 }
 
-TEST_CASE("WhatIsShortIsDoneAtOnce") {
-  Shift shift;
-  Asked asked;
-  for (int i = 0; i < 5; ++i) shift.Ask("a", asked, absl::Milliseconds(1));
-  CHECK(shift.done == "aaaaa");
+TEST_CASE("TheLoopHasTimeBetweenLongTasks") {
+  ScheduledLoop test;
+  test.Submit('a', 3, absl::Milliseconds(100));
+  test.loop->PostAfter(absl::Milliseconds(10), [&] { test.done += "-"; });
+  test.simulation.RunFor(absl::Seconds(1));
+  CHECK(test.done == "a-aa");
 }
 
-TEST_CASE("NothingIsDoneForWhoHasGone") {
-  Shift shift;
-  Asked stays;
-  Asked goes;
-  shift.Ask("a", stays, absl::Milliseconds(100));
-  shift.Ask("b", goes, absl::Milliseconds(100));
-  shift.Ask("c", stays, absl::Milliseconds(100));
-  goes.Go();
-  shift.simulation.RunFor(absl::Seconds(1));
-  CHECK(shift.done == "ac");
+TEST_CASE("ANewClientOvertakesABacklog") {
+  ScheduledLoop test;
+  test.scheduler->Submit('a', [&] { test.Submit('b', 1, absl::Milliseconds(1)); });
+  test.Submit('a', 5, absl::Milliseconds(1));
+  test.simulation.RunFor(absl::Seconds(1));
+  CHECK(test.done == "baaaaa");
+}
+
+TEST_CASE("LargeResponsesPauseABacklog") {
+  ScheduledLoop test;
+  test.Submit('a', 2, absl::ZeroDuration(), 10 << 20);
+  test.Submit('b', 3, absl::ZeroDuration(), 1000);
+  test.simulation.RunFor(absl::Milliseconds(10));
+  CHECK(test.done == "abbb");
+  test.simulation.RunFor(absl::Seconds(1));
+  CHECK(test.done == "abbba");
+}
+
+TEST_CASE("AStoppedSchedulerRunsNothing") {
+  ScheduledLoop test;
+  test.Submit('a', 2, absl::ZeroDuration(), 10 << 20);
+  test.simulation.RunFor(absl::Milliseconds(10));
+  test.scheduler->Stop();
+  test.Submit('b', 1, absl::ZeroDuration());
+  test.simulation.RunFor(absl::Seconds(1));
+  CHECK(test.done == "a");
 }
 
 }  // namespace
-}  // namespace skiff::apiserver::http
+}  // namespace skiff::apiserver

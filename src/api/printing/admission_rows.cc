@@ -7,6 +7,8 @@ namespace {
 
 using AdmissionPolicy = admissionregistrationv1::ValidatingAdmissionPolicy;
 using AdmissionBinding = admissionregistrationv1::ValidatingAdmissionPolicyBinding;
+using MutatingPolicy = admissionregistrationv1::MutatingAdmissionPolicy;
+using MutatingBinding = admissionregistrationv1::MutatingAdmissionPolicyBinding;
 using MutatingWebhooks = admissionregistrationv1::MutatingWebhookConfiguration;
 using ValidatingWebhooks = admissionregistrationv1::ValidatingWebhookConfiguration;
 
@@ -18,6 +20,12 @@ constexpr Column kWebhooks[] = {
 constexpr Column kAdmissionPolicy[] = {
     kName,
     {"Validations", "integer", "", "How many rules it has.", 0},
+    {"ParamKind", "string", "", "The kind of its parameters.", 0},
+    kAge,
+};
+constexpr Column kMutatingPolicy[] = {
+    kName,
+    {"Mutations", "integer", "", "How many mutations it has.", 0},
     {"ParamKind", "string", "", "The kind of its parameters.", 0},
     kAge,
 };
@@ -34,13 +42,20 @@ Cells WebhooksRow(const Configuration& configuration, absl::Time now) {
           Age(configuration.metadata(), now)};
 }
 
+template <typename Spec>
+std::string ParamKindText(const Spec& spec) {
+  if (!spec.has_param_kind()) return "<unset>";
+  return absl::StrCat(spec.param_kind().api_version(), "/", spec.param_kind().kind());
+}
+
 Cells AdmissionPolicyRow(const AdmissionPolicy& policy, absl::Time now) {
-  const auto& spec = policy.spec();
-  const std::string params = spec.has_param_kind() ? absl::StrCat(spec.param_kind().api_version(),
-                                                                  "/", spec.param_kind().kind())
-                                                   : "<unset>";
-  return {policy.metadata().name(), int64_t{spec.validations_size()}, params,
-          Age(policy.metadata(), now)};
+  return {policy.metadata().name(), int64_t{policy.spec().validations_size()},
+          ParamKindText(policy.spec()), Age(policy.metadata(), now)};
+}
+
+Cells MutatingPolicyRow(const MutatingPolicy& policy, absl::Time now) {
+  return {policy.metadata().name(), int64_t{policy.spec().mutations_size()},
+          ParamKindText(policy.spec()), Age(policy.metadata(), now)};
 }
 
 std::string ParamRefText(const admissionregistrationv1::ParamRef& ref) {
@@ -48,7 +63,8 @@ std::string ParamRefText(const admissionregistrationv1::ParamRef& ref) {
   return absl::StrCat(ref.namespace_().empty() ? "*" : ref.namespace_(), "/", ref.name());
 }
 
-Cells AdmissionBindingRow(const AdmissionBinding& binding, absl::Time now) {
+template <typename Binding>
+Cells AdmissionBindingRow(const Binding& binding, absl::Time now) {
   const auto& spec = binding.spec();
   return {binding.metadata().name(), spec.policy_name(),
           spec.has_param_ref() ? ParamRefText(spec.param_ref()) : "<unset>",
@@ -60,7 +76,9 @@ Cells AdmissionBindingRow(const AdmissionBinding& binding, absl::Time now) {
 std::span<const Table> AdmissionTables() {
   static const Table kTables[] = {
       MakeTable<AdmissionPolicy, AdmissionPolicyRow>(kAdmissionPolicy),
-      MakeTable<AdmissionBinding, AdmissionBindingRow>(kAdmissionBinding),
+      MakeTable<AdmissionBinding, AdmissionBindingRow<AdmissionBinding>>(kAdmissionBinding),
+      MakeTable<MutatingPolicy, MutatingPolicyRow>(kMutatingPolicy),
+      MakeTable<MutatingBinding, AdmissionBindingRow<MutatingBinding>>(kAdmissionBinding),
       MakeTable<MutatingWebhooks, WebhooksRow<MutatingWebhooks>>(kWebhooks),
       MakeTable<ValidatingWebhooks, WebhooksRow<ValidatingWebhooks>>(kWebhooks),
   };
