@@ -110,7 +110,8 @@ class PatchJsonWriter {
     out_ += '{';
     for (const Value& key : map.Keys(arena_)) {
       if (key.kind() != Kind::kString) {
-        return absl::InvalidArgumentError(absl::StrCat("map key ", ToText(key), " is not a string"));
+        return absl::InvalidArgumentError(
+            absl::StrCat("map key ", ToText(key), " is not a string"));
       }
       Value member;
       if (!map.Find(key, arena_, &member)) continue;

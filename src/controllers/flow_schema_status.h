@@ -1,4 +1,5 @@
-// Keeps the Dangling condition of FlowSchemas: whether the priority level that one names is missing.
+// Keeps the Dangling condition of FlowSchemas: whether the priority level that one names is
+// missing.
 //
 // Threads: the control loop.
 #pragma once

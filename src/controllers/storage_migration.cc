@@ -162,8 +162,7 @@ class StorageMigrationController final : public Reconciler {
   }
 
   Plan Continue(const api::Object& migration, const std::string& resource,
-                const client::Informer& objects,
-                const std::shared_ptr<Progress>& progress) {
+                const client::Informer& objects, const std::shared_ptr<Progress>& progress) {
     if (progress->in_flight > 0) return {};
     if (progress->permanent) return Fail(migration, resource, progress->error);
     if (Now() < progress->retry_at) {
@@ -200,7 +199,8 @@ class StorageMigrationController final : public Reconciler {
         std::move(writes), context_.executor,
         [this, resource, key = client::Informer::KeyOf(object),
          weak = std::weak_ptr(progress)](const absl::StatusOr<client::WriteResult>& result) {
-          if (const auto live = weak.lock()) OnRewritten(resource, key, result.status(), live.get());
+          if (const auto live = weak.lock())
+            OnRewritten(resource, key, result.status(), live.get());
         });
   }
 

@@ -27,7 +27,7 @@ namespace skiff::apiserver {
 // What an expression may name besides object, oldObject, request and namespaceObject.
 struct ExpressionScope {
   bool params = false;
-  bool authorizer = true;  // And authorizer.requestResource.
+  bool authorizer = true;    // And authorizer.requestResource.
   bool patch_types = false;  // Object{...} and JSONPatch{...}.
   // What `variables` holds: those that come before the expression. Null: there is no such name.
   const std::vector<cel::Field>* variables = nullptr;

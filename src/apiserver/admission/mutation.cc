@@ -58,8 +58,9 @@ absl::StatusOr<std::string> MergeConfiguration(const api::MergeType& type,
   std::vector<std::string> atomic;
   FindAtomicValues(type, config, "", &atomic);
   if (!atomic.empty()) {
-    return MutationError("invalid ApplyConfiguration: may not mutate atomic arrays, maps or structs",
-                         absl::StrJoin(atomic, ", "));
+    return MutationError(
+        "invalid ApplyConfiguration: may not mutate atomic arrays, maps or structs",
+        absl::StrJoin(atomic, ", "));
   }
   if (const absl::Status fits = api::CheckDocument(type, live, true); !fits.ok()) {
     return MutationError("failed to convert original object to typed object", fits.message());
@@ -83,10 +84,10 @@ CompiledMutation CompileMutation(const admissionregistrationv1::Mutation& mutati
   scope.patch_types = true;
   CompiledMutation out;
   out.is_json_patch = mutation.patch_type() == "JSONPatch";
-  out.expression = CompileExpression(out.is_json_patch
-                                         ? mutation.json_patch().expression()
-                                         : mutation.apply_configuration().expression(),
-                                     scope, {});
+  out.expression =
+      CompileExpression(out.is_json_patch ? mutation.json_patch().expression()
+                                          : mutation.apply_configuration().expression(),
+                        scope, {});
   if (out.expression.program == nullptr) return out;
   const cel::Type wanted = out.is_json_patch
                                ? cel::Type::List(*cel::FindPatchType(cel::kJsonPatchTypeName))
@@ -117,8 +118,9 @@ absl::StatusOr<api::MessagePtr> ApplyMutation(const CompiledMutation& mutation,
     return decoded;
   }
   const api::MergeType& type =
-      api::IsCustom(object) ? *request.custom->definition->Find(seen->resource().version)->merge_type
-                            : api::MergeTypeOf(object.GetDescriptor());
+      api::IsCustom(object)
+          ? *request.custom->definition->Find(seen->resource().version)->merge_type
+          : api::MergeTypeOf(object.GetDescriptor());
   const auto merged = MergeConfiguration(type, before, change);
   absl::StatusOr<api::MessagePtr> decoded =
       merged.ok() ? DecodeMutated(object, *merged) : merged.status();

@@ -111,12 +111,14 @@ class TypeChecker {
 
 bool IsPolicyOrBinding(const api::ResourceInfo& resource) {
   return &resource == &api::ResourceOf<admissionregistrationv1::ValidatingAdmissionPolicy>() ||
-         &resource == &api::ResourceOf<admissionregistrationv1::ValidatingAdmissionPolicyBinding>() ||
+         &resource ==
+             &api::ResourceOf<admissionregistrationv1::ValidatingAdmissionPolicyBinding>() ||
          &resource == &api::ResourceOf<admissionregistrationv1::MutatingAdmissionPolicy>() ||
          &resource == &api::ResourceOf<admissionregistrationv1::MutatingAdmissionPolicyBinding>();
 }
 
-std::vector<NamedExpression> CompileVariables(const PolicyVariables& variables, const ExpressionScope& scope,
+std::vector<NamedExpression> CompileVariables(const PolicyVariables& variables,
+                                              const ExpressionScope& scope,
                                               std::vector<cel::Field>* fields) {
   std::vector<NamedExpression> out;
   for (const auto& variable : variables) {

@@ -259,7 +259,8 @@ void CheckMutation(const admissionregistrationv1::Mutation& mutation,
   const auto check = [&](const char* member, bool present, bool wanted) {
     const std::string when = absl::StrCat(" be specified when patchType is ", type);
     if (!wanted) {
-      if (present) errors->Invalid(path / member, absl::StrCat("{", member, "}"), "must not" + when);
+      if (present)
+        errors->Invalid(path / member, absl::StrCat("{", member, "}"), "must not" + when);
     } else if (!present) {
       errors->Required(path / member, "must" + when);
     } else if (IsBlankText(compiled.expression.source)) {

@@ -31,7 +31,8 @@ class FlowFilter {
   FlowFilter(const Server* server, Executor* loop, Metrics* metrics,
              std::shared_ptr<SeatPool> seats, std::shared_ptr<FairScheduler> scheduler);
 
-  // Calls `decided` once: inline, or later if the request is queued. `timeout` is the client's own, or zero.
+  // Calls `decided` once: inline, or later if the request is queued. `timeout` is the client's own,
+  // or zero.
   void Admit(std::shared_ptr<Exchange> exchange, const Attributes& request, absl::Duration timeout,
              Decided decided);
 
