@@ -24,7 +24,7 @@ from typing import Any
 
 PODS = "/api/v1/namespaces/default/pods"
 MAPS = "/api/v1/namespaces/default/configmaps"
-TOKENS = 'admin,admin,1,"system:masters"\nflood,flood,2,users\nother,other,3,users\nnobody,nobody,4\n'
+TOKENS = "admin,admin,1,system:masters\nflood,flood,2,users\nother,other,3,users\nnobody,nobody,4\n"
 API_THREADS = 4  # At most.
 WARM_UP_S, PAUSE_S = 1.0, 0.002
 FLOOR_RATIO, FLOOR_MS = 5, 50

@@ -17,6 +17,19 @@ void MatchDefaults(admissionregistrationv1::MatchResources* match) {
   }
 }
 
+template <typename Spec>
+void PolicySpecDefaults(Spec* spec) {
+  if (!spec->has_failure_policy()) spec->set_failure_policy("Fail");
+  if (spec->has_match_constraints()) MatchDefaults(spec->mutable_match_constraints());
+}
+
+template <typename Binding>
+void PolicyBindingDefaults(Binding* binding) {
+  if (binding->spec().has_match_resources()) {
+    MatchDefaults(binding->mutable_spec()->mutable_match_resources());
+  }
+}
+
 template <typename Webhook>
 void WebhookDefaults(Webhook* webhook) {
   if (!webhook->has_failure_policy()) webhook->set_failure_policy("Fail");
@@ -47,15 +60,19 @@ void ValidatingWebhookDefaults(admissionregistrationv1::ValidatingWebhookConfigu
 }
 
 void AdmissionPolicyDefaults(admissionregistrationv1::ValidatingAdmissionPolicy* policy) {
-  auto* spec = policy->mutable_spec();
-  if (!spec->has_failure_policy()) spec->set_failure_policy("Fail");
-  if (spec->has_match_constraints()) MatchDefaults(spec->mutable_match_constraints());
+  PolicySpecDefaults(policy->mutable_spec());
 }
 
 void AdmissionBindingDefaults(admissionregistrationv1::ValidatingAdmissionPolicyBinding* binding) {
-  if (binding->spec().has_match_resources()) {
-    MatchDefaults(binding->mutable_spec()->mutable_match_resources());
-  }
+  PolicyBindingDefaults(binding);
+}
+
+void MutatingPolicyDefaults(admissionregistrationv1::MutatingAdmissionPolicy* policy) {
+  PolicySpecDefaults(policy->mutable_spec());
+}
+
+void MutatingBindingDefaults(admissionregistrationv1::MutatingAdmissionPolicyBinding* binding) {
+  PolicyBindingDefaults(binding);
 }
 
 }  // namespace skiff::api

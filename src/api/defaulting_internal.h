@@ -42,6 +42,8 @@ void CustomDefinitionDefaults(apiextensionsv1::CustomResourceDefinition* definit
 void ApiServiceDefaults(apiregistrationv1::APIService* service);
 void AdmissionPolicyDefaults(admissionregistrationv1::ValidatingAdmissionPolicy* policy);
 void AdmissionBindingDefaults(admissionregistrationv1::ValidatingAdmissionPolicyBinding* binding);
+void MutatingPolicyDefaults(admissionregistrationv1::MutatingAdmissionPolicy* policy);
+void MutatingBindingDefaults(admissionregistrationv1::MutatingAdmissionPolicyBinding* binding);
 void MutatingWebhookDefaults(admissionregistrationv1::MutatingWebhookConfiguration* webhooks);
 void ValidatingWebhookDefaults(admissionregistrationv1::ValidatingWebhookConfiguration* webhooks);
 

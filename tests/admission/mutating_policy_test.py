@@ -52,7 +52,8 @@ class MutatingPolicies(ServerTest):
     def test_an_injected_container_is_merged_defaulted_and_admitted_again(self):
         self.bind("sidecar", apply("""Object{spec: Object.spec{containers: [
             Object.spec.containers{name: "proxy", image: "proxy:1"},
-            Object.spec.containers{name: "main", ?workingDir: optional.of("/w"), ?tty: optional.none(),
+            Object.spec.containers{name: "main", ?workingDir: optional.of("/w"),
+                ?tty: optional.none(),
                 env: [Object.spec.containers.env{name: "USER", value: request.userInfo.username}]}
             ]}}"""), resource="pods")
         made = self.create(PODS, {"metadata": {"name": "p"}, "spec": POD_SPEC})
@@ -65,7 +66,8 @@ class MutatingPolicies(ServerTest):
     def test_json_patches_and_their_test_operation(self):
         self.bind("labels", patch("""[
             JSONPatch{op: "test", path: "/metadata/labels/on", value: "yes"},
-            JSONPatch{op: "add", path: "/metadata/labels/" + jsonpatch.escapeKey("a.io/b"), value: "c"},
+            JSONPatch{op: "add", path: "/metadata/labels/" + jsonpatch.escapeKey("a.io/b"),
+                      value: "c"},
             JSONPatch{op: "move", from: "/metadata/labels/on", path: "/data/log"},
             JSONPatch{op: "add", path: "/binaryData", value: Object.binaryData{raw: b"hi"}}]"""))
         made = self.try_map(on="yes")[1]
@@ -78,9 +80,10 @@ class MutatingPolicies(ServerTest):
             self.create(MAPS, {"metadata": {"name": name, "labels": {"param": ""}}})
         self.bind("params", append("variables.word"), append("variables.word"),
                   paramKind=CONFIG_MAP,
-                  variables=[{"name": "word",
-                              "expression": "params.metadata.name + string(size(object.data.log))"}],
-                  matchConditions=[{"name": "on", "expression": "object.metadata.labels.on != 'no'"}],
+                  variables=[{"name": "word", "expression":
+                              "params.metadata.name + string(size(object.data.log))"}],
+                  matchConditions=[{"name": "on",
+                                    "expression": "object.metadata.labels.on != 'no'"}],
                   binding={"paramRef": {"selector": {"matchLabels": {"param": ""}},
                                         "parameterNotFoundAction": "Deny"},
                            "matchResources": {"objectSelector": {"matchExpressions": [

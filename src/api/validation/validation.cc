@@ -11,6 +11,7 @@
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
 #include "api/validation/pod_certificates.h"
+#include "api/validation/storage_migration.h"
 #include "k8s.io/api/autoscaling/v2/generated.pb.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
@@ -153,6 +154,8 @@ std::span<const Rules> OtherRules() {
           CheckDns1123Subdomain),
       MakeRules<storagev1::StorageClass, CheckStorageClass, CheckStorageClassUpdate>(
           CheckDns1123Subdomain),
+      MakeRules<storagemigrationv1::StorageVersionMigration, CheckStorageMigration,
+                CheckStorageMigrationUpdate, CheckStorageMigrationStatus>(CheckDns1123Subdomain),
       MakeRules<storagev1::CSIDriver, CheckCsiDriver, CheckCsiDriverUpdate>(CheckDns1123Subdomain),
       MakeRules<storagev1::CSINode, CheckCsiNode, CheckCsiNodeUpdate>(CheckDns1123Subdomain),
       MakeRules<storagev1::CSIStorageCapacity, CheckCsiStorageCapacity,

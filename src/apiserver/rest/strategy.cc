@@ -29,6 +29,7 @@
 #include "k8s.io/api/resource/v1/generated.pb.h"
 #include "k8s.io/api/scheduling/v1/generated.pb.h"
 #include "k8s.io/api/storage/v1/generated.pb.h"
+#include "k8s.io/api/storagemigration/v1/generated.pb.h"
 #include "k8s.io/apiextensions_apiserver/pkg/apis/apiextensions/v1/generated.pb.h"
 #include "k8s.io/kube_aggregator/pkg/apis/apiregistration/v1/generated.pb.h"
 
@@ -85,6 +86,8 @@ const Counted* FindCounted(const Message& message) {
       {corev1::Pod::descriptor(), "spec"},
       {corev1::PodTemplate::descriptor(), "template"},
       {corev1::ReplicationController::descriptor(), "spec"},
+      {admissionregistrationv1::MutatingAdmissionPolicy::descriptor(), "spec"},
+      {admissionregistrationv1::MutatingAdmissionPolicyBinding::descriptor(), "spec"},
       {admissionregistrationv1::MutatingWebhookConfiguration::descriptor(), "webhooks"},
       {admissionregistrationv1::ValidatingAdmissionPolicy::descriptor(), "spec"},
       {admissionregistrationv1::ValidatingAdmissionPolicyBinding::descriptor(), "spec"},
@@ -403,6 +406,7 @@ bool KeepsMetaOnStatus(const Message& object) {
       flowcontrolv1::PriorityLevelConfiguration::descriptor(),
       networkingv1::ServiceCIDR::descriptor(),
       resourcev1::ResourceClaim::descriptor(),
+      storagemigrationv1::StorageVersionMigration::descriptor(),
       storagev1::VolumeAttachment::descriptor(),
   };
   return api::IsCustom(object) || std::find(std::begin(kKinds), std::end(kKinds),
