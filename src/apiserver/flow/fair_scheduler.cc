@@ -60,23 +60,13 @@ void FairScheduler::Run() {
   while (!ready_.empty() && spent < kSchedulerSlice) {
     Client* const client = ready_.begin()->second;
     ready_.erase(ready_.begin());
-    virtual_time_ = client->used;
-    response_bytes_ = 0;
-    {
-      Executor::Task task = std::move(client->tasks.front());
-      client->tasks.pop_front();
-      std::move(task)();
+    if (client->not_before - now < kMinimumClientPause) {
+      RunTask(client, &now, &spent);
+      continue;
     }
-    const absl::Duration began = std::exchange(now, loop_->clock().Monotonic());
-    const absl::Duration cost = std::max(now - began, kMinimumTaskCost);
-    absl::Duration pause = cost > kSchedulerSlice ? cost / kPauseDivisor : absl::ZeroDuration();
-    if (response_bytes_ >= kLargeResponseBytes) {
-      pause += kCostPerResponseByte * static_cast<int64_t>(response_bytes_);
-    }
-    spent += cost;
-    client->used += cost;
-    client->not_before = std::max(client->not_before, now) + pause;
-    Reschedule(client, now);
+    loop_->PostAfter(client->not_before - now, [self = shared_from_this(), id = client->id] {
+      if (!self->stopped_) self->MakeReady(&self->ClientOf(id));
+    });
   }
   run_posted_ = !ready_.empty();
   if (!run_posted_) return;
@@ -84,23 +74,38 @@ void FairScheduler::Run() {
   loop_->Post([self = shared_from_this()] { self->post_in_turn_([self] { self->Run(); }); });
 }
 
-// A client without a backlog is forgotten, so one that sends a request at a time never pauses.
-void FairScheduler::Reschedule(Client* client, absl::Duration now) {
-  const ClientId id = client->id;
+void FairScheduler::RunTask(Client* client, absl::Duration* now, absl::Duration* spent) {
+  virtual_time_ = client->used;
+  {
+    Executor::Task task = std::move(client->tasks.front());
+    client->tasks.pop_front();
+    std::move(task)();
+  }
+  const absl::Duration began = std::exchange(*now, loop_->clock().Monotonic());
+  const absl::Duration cost = std::max(*now - began, kMinimumTaskCost);
+  *spent += cost;
+  client->used += cost;
+  if (cost > kSchedulerSlice) {
+    client->not_before = std::max(client->not_before, *now) + cost / kPauseDivisor;
+  }
   if (client->offloaded > 0) {
     client->scheduled = false;
   } else if (client->tasks.empty()) {
-    clients_.erase(id);
-  } else if (client->not_before - now < kMinimumClientPause) {
-    MakeReady(client);
+    const ClientId id = client->id;
+    clients_.erase(id);  // So a client that sends one request at a time never pauses.
   } else {
-    loop_->PostAfter(client->not_before - now, [self = shared_from_this(), id] {
-      if (!self->stopped_) self->MakeReady(&self->ClientOf(id));
-    });
+    MakeReady(client);
   }
 }
 
-void FairScheduler::ChargeResponse(size_t bytes) { response_bytes_ += bytes; }
+void FairScheduler::ChargeResponse(ClientId id, size_t bytes) {
+  if (bytes < kLargeResponseBytes) return;
+  const auto found = clients_.find(id);
+  if (found == clients_.end()) return;
+  absl::Duration& not_before = found->second.not_before;
+  not_before = std::max(not_before, loop_->clock().Monotonic()) +
+               kCostPerResponseByte * static_cast<int64_t>(bytes);
+}
 
 void FairScheduler::Offload(ClientId id, Executor::Task work, Executor::Task done) {
   if (stopped_) return;

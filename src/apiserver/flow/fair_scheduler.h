@@ -37,9 +37,9 @@ class FairScheduler : public std::enable_shared_from_this<FairScheduler> {
   // tasks wait meanwhile. If no thread can be started, `work` runs on the loop.
   void Offload(ClientId id, Executor::Task work, Executor::Task done);
 
-  // Charges the running task, if there is one, for a response. The transport compresses and
-  // encrypts a response later, so a client with a backlog pauses for the time that this will take.
-  void ChargeResponse(size_t bytes);
+  // The transport compresses and encrypts a response outside of any task, so a client with a
+  // backlog pauses for the time that this will take.
+  void ChargeResponse(ClientId id, size_t bytes);
 
   // Drops all tasks and waits for offloaded work. On the loop, or once the loop has stopped.
   void Stop();
@@ -62,7 +62,7 @@ class FairScheduler : public std::enable_shared_from_this<FairScheduler> {
   Client& ClientOf(ClientId id);
   void MakeReady(Client* client);
   void Run();
-  void Reschedule(Client* client, absl::Duration now);
+  void RunTask(Client* client, absl::Duration* now, absl::Duration* spent);
   void StartJob();
   void FinishJob();
 
@@ -71,7 +71,6 @@ class FairScheduler : public std::enable_shared_from_this<FairScheduler> {
   std::unordered_map<ClientId, Client> clients_;  // Only those with work.
   std::multimap<absl::Duration, Client*> ready_;  // By used time.
   absl::Duration virtual_time_;                   // The used time of the client that ran last.
-  size_t response_bytes_ = 0;                     // Of the running task.
   bool run_posted_ = false;
   bool stopped_ = false;
   std::deque<Job> jobs_;  // The first one is running.
