@@ -51,6 +51,7 @@ CASES = {
     "list": Flood(PODS),
     "list_http1": Flood(PODS, connections=64, streams=0, gzip=False),
     "list_yaml": Flood(PODS, accept="application/yaml"),
+    "watch": Flood(f"{PODS}?watch=1&timeoutSeconds=1"),
     "forbidden": Flood(PODS, user="nobody"),
     "admin_get": Flood(f"{PODS}/p0", user="admin"),
     "admin_list": Flood(PODS, user="admin"),

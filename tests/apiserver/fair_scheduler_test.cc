@@ -21,7 +21,7 @@ struct ScheduledLoop {
     for (int i = 0; i < count; ++i) {
       scheduler->Submit(client, [this, client, takes, response_bytes] {
         done += client;
-        scheduler->ChargeResponse(response_bytes);
+        scheduler->ChargeResponse(client, response_bytes);
         simulation.Skip(takes, {});
       });
     }

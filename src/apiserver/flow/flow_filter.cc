@@ -60,8 +60,9 @@ constexpr size_t kBodyBytesPerSeat = 64 << 10;
 // disconnects does not free them early, because its write is still running.
 class SeatedExchange final : public Exchange, public std::enable_shared_from_this<SeatedExchange> {
  public:
-  SeatedExchange(std::shared_ptr<Exchange> inner, std::shared_ptr<const FlowClass> flow_class)
-      : inner_(std::move(inner)), class_(std::move(flow_class)), since_(Now()) {}
+  SeatedExchange(std::shared_ptr<Exchange> inner, std::shared_ptr<const FlowClass> flow_class,
+                 FairScheduler::ClientId client)
+      : inner_(std::move(inner)), class_(std::move(flow_class)), client_(client), since_(Now()) {}
   ~SeatedExchange() override { ReleaseSeats(); }
   SeatedExchange(const SeatedExchange&) = delete;
   SeatedExchange& operator=(const SeatedExchange&) = delete;
@@ -94,7 +95,6 @@ class SeatedExchange final : public Exchange, public std::enable_shared_from_thi
   std::string client_address() const override { return inner_->client_address(); }
   void ReadBody(BodySink sink) override { inner_->ReadBody(std::move(sink)); }
   void PauseBody(bool paused) override { inner_->PauseBody(paused); }
-  bool Write(std::vector<Piece> pieces) override { return inner_->Write(std::move(pieces)); }
   void Finish() override { inner_->Finish(); }
   size_t queued_bytes() const override { return inner_->queued_bytes(); }
   void OnTaken(std::function<void()> callback) override { inner_->OnTaken(std::move(callback)); }
@@ -105,12 +105,21 @@ class SeatedExchange final : public Exchange, public std::enable_shared_from_thi
 
   void Send(Response response) override {
     BeginResponse(&response);
-    class_->scheduler->ChargeResponse(response.body_bytes());
+    class_->scheduler->ChargeResponse(client_, response.body_bytes());
     inner_->Send(std::move(response));
   }
   void Start(Response head) override {
     BeginResponse(&head);
     inner_->Start(std::move(head));
+  }
+  // The first write of a watch holds its initial events, which cost as much as a list.
+  bool Write(std::vector<Piece> pieces) override {
+    if (!std::exchange(written_, true)) {
+      size_t bytes = 0;
+      for (const Piece& piece : pieces) bytes += piece->size();
+      class_->scheduler->ChargeResponse(client_, bytes);
+    }
+    return inner_->Write(std::move(pieces));
   }
   std::shared_ptr<Duplex> Upgrade(Response head) override {
     BeginResponse(&head);
@@ -183,12 +192,14 @@ class SeatedExchange final : public Exchange, public std::enable_shared_from_thi
 
   const std::shared_ptr<Exchange> inner_;
   const std::shared_ptr<const FlowClass> class_;
+  const FairScheduler::ClientId client_;
   absl::Duration since_;  // When it arrived, and later when it began to execute.
   FlowFilter::Decided decided_;
   SeatPool::Ticket ticket_;
   Executor::TimerId timer_ = 0;
   bool waiting_ = false;
   bool executing_ = false;
+  bool written_ = false;
 };
 
 }  // namespace
@@ -214,7 +225,7 @@ void FlowFilter::Refresh() {
 }
 
 void FlowFilter::Admit(std::shared_ptr<Exchange> exchange, const Attributes& request,
-                       absl::Duration timeout, Decided decided) {
+                       absl::Duration timeout, FairScheduler::ClientId client, Decided decided) {
   Refresh();
   const FlowConfig::Schema* const schema = config_->Classify(request);
   if (schema == nullptr) return decided(exchange, absl::OkStatus());
@@ -223,7 +234,7 @@ void FlowFilter::Admit(std::shared_ptr<Exchange> exchange, const Attributes& req
     flow_class =
         std::make_shared<const FlowClass>(FlowClass{loop_, metrics_, seats_, scheduler_, *schema});
   }
-  std::make_shared<SeatedExchange>(std::move(exchange), flow_class)
+  std::make_shared<SeatedExchange>(std::move(exchange), flow_class, client)
       ->Admit(request, timeout, std::move(decided));
 }
 

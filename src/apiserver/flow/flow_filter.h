@@ -26,15 +26,14 @@ class FlowFilter {
   // otherwise the 429 to send.
   using Decided = std::function<void(const std::shared_ptr<Exchange>&, const absl::Status&)>;
 
-  // `server`, `loop` and `metrics` outlive it and its exchanges. Responses are charged to
-  // `scheduler`.
+  // `server`, `loop` and `metrics` outlive it and its exchanges.
   FlowFilter(const Server* server, Executor* loop, Metrics* metrics,
              std::shared_ptr<SeatPool> seats, std::shared_ptr<FairScheduler> scheduler);
 
-  // Calls `decided` once: inline, or later if the request is queued. `timeout` is the client's own,
-  // or zero.
+  // Calls `decided` once: inline, or later if the request is queued. `timeout` is the request's
+  // own, or zero. The response is charged to `client`.
   void Admit(std::shared_ptr<Exchange> exchange, const Attributes& request, absl::Duration timeout,
-             Decided decided);
+             FairScheduler::ClientId client, Decided decided);
 
  private:
   void Refresh();

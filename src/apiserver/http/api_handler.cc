@@ -204,13 +204,13 @@ void ApiHandler::Serve(const ExchangePtr& received, const RequestInfo& info,
   if (!request.whole || (IsLongRunning(info) && info.verb != "watch")) {
     return Execute(exchange, info, *user);
   }
-  flow_filter_.Admit(exchange, AttributesOf(**user, info, request.path), timeout,
-                     [this, alive = alive_, info, user = *user](const ExchangePtr& seated,
-                                                                const absl::Status& status) {
+  const FairScheduler::ClientId client = SchedulerClientOf(request, info, **user);
+  flow_filter_.Admit(exchange, AttributesOf(**user, info, request.path), timeout, client,
+                     [this, alive = alive_, info, user = *user, client](
+                         const ExchangePtr& seated, const absl::Status& status) {
                        if (!*alive) return;
                        if (status.ok()) return Execute(seated, info, user);
-                       scheduler_->Submit(SchedulerClientOf(seated->request(), info, *user),
-                                          [seated, status] { SendError(*seated, status); });
+                       scheduler_->Submit(client, [seated, status] { SendError(*seated, status); });
                      });
 }
 
