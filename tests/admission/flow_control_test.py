@@ -118,7 +118,8 @@ class FlowControl(ServerTest):
         self.schema("a", "later")
         eventually(lambda: self.condition(f"{SCHEMAS}/a", "Dangling").get("status"), "True")
         self.assertEqual(self.classify("alice")[0], "b")
-        self.create(LEVELS, {"metadata": {"name": "later"}, "spec": {"type": "Exempt"}})
+        self.create(LEVELS, {"metadata": {"name": "later"}, "spec": {
+            "type": "Limited", "limited": {"limitResponse": {"type": "Reject"}}}})
         eventually(lambda: self.condition(f"{SCHEMAS}/a", "Dangling")["status"], "False")
         self.assertEqual(self.classify("alice"), ("a", "later"))
         self.schema("c", "system", precedence=999)
