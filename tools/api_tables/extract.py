@@ -7,8 +7,10 @@ The version is that of the k8s.io/api module. `go mod download` fetches the sour
 """
 import argparse
 import csv
+import functools
 import json
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -68,37 +70,60 @@ KEYS = {
 ENCODING = ("proto_name", "proto_type", "json_name")
 
 
-def download(module: str, version: str) -> Path:
-    """Returns the directory of a k8s.io module in Go's module cache."""
-    with tempfile.TemporaryDirectory() as outside_any_module:
-        result = subprocess.run(["go", "mod", "download", "-json", f"k8s.io/{module}@{version}"],
-                                cwd=outside_any_module, capture_output=True, text=True, check=False)
+class UnavailableModuleError(Exception):
+    pass
+
+
+@functools.cache
+def download(module: str, version: str, scratch: Path) -> Path:
+    """Returns the directory of a k8s.io module. `scratch` is outside of any Go module."""
+    name = f"k8s.io/{module}@{version}"
+    result = subprocess.run(["go", "mod", "download", "-json", name], cwd=scratch,
+                            capture_output=True, text=True, check=False)
     answer = json.loads(result.stdout or "{}")
-    if "Dir" not in answer:
-        sys.exit(f"cannot download k8s.io/{module}@{version}: {answer.get('Error', result.stderr)}")
-    return Path(answer["Dir"])
+    if "Dir" in answer:
+        return Path(answer["Dir"])
+    if "Sum" not in answer:
+        raise UnavailableModuleError(answer.get("Error", result.stderr))
+    # Go downloads a module for a newer compiler but does not unpack it. Nothing is compiled here.
+    shutil.unpack_archive(answer["Zip"], scratch)
+    return scratch / name
+
+
+def find_package(path: str, version: str, scratch: Path) -> Path | None:
+    """Returns the directory with the types of k8s.io/PATH, also if they have moved."""
+    module, _, rest = path.partition("/")
+    directory = download(module, version, scratch) / rest
+    if (directory / "generated.proto").exists():
+        return directory
+    doc = directory / "doc.go"
+    moved = re.search(r"external-types=k8s\.io/(\S+)", doc.read_text() if doc.exists() else "")
+    if not moved or moved[1] == path:
+        return None
+    print(f"the types of k8s.io/{path} have moved to k8s.io/{moved[1]}")
+    return find_package(moved[1], version, scratch)
 
 
 def flag(value: object) -> str:
     return "y" if value else "n"
 
 
-class Release:
-    """The sources of one version of Kubernetes, as rows of the tables."""
+class ApiTypes:
+    """The API types of one version of Kubernetes, as rows of the tables."""
 
-    def __init__(self, version: str) -> None:
-        self.kubernetes = download("kubernetes", "v1" + version.removeprefix("v0"))
-        swagger = json.loads((self.kubernetes / "api/openapi-spec/swagger.json").read_text())
-        self.definitions = set(swagger["definitions"])
-        modules = {name: download(name, version)
-                   for name in sorted({path.partition("/")[0] for _, path in PACKAGES})}
+    def __init__(self, version: str, scratch: Path) -> None:
         self.packages: dict[str, Package] = {}
         for _, path in PACKAGES + REFERENCED_PACKAGES:
-            module, _, directory = path.partition("/")
-            if (modules[module] / directory).is_dir():
-                self.packages[path] = Package(modules[module] / directory)
+            if directory := find_package(path, version, scratch):
+                # A package that has moved keeps its name, which is a namespace in C++.
+                name = "k8s.io." + path.replace("-", "_").replace("/", ".")
+                self.packages[path] = Package(directory, name)
             else:
-                print(f"k8s.io/{path} does not exist in {version}")
+                print(f"k8s.io/{path} has no API types in {version}")
+        for stable in sorted(download("api", version, scratch).glob("*/v[1-9]")):
+            path = f"api/{stable.parent.name}/{stable.name}"
+            if path not in self.packages:
+                print(f"k8s.io/{path} is stable and not in PACKAGES")
 
     def _messages(self) -> Iterator[tuple[Row, Package]]:
         known: dict[str, tuple[Row, Package]] = {}
@@ -109,7 +134,8 @@ class Release:
             if package := self.packages.get(path):
                 for name in package.messages:
                     full_name = f"{package.proto_package}.{name}"
-                    known[full_name] = {"group": group, "version": version, "message": name}, package
+                    key = {"group": group, "version": version, "message": name}
+                    known[full_name] = key, package
                     if (group, path) in PACKAGES:
                         wanted.append(full_name)
         for full_name in wanted:  # The list grows while it is read.
@@ -120,7 +146,8 @@ class Release:
             for wire in package.messages[key["message"]]:
                 wanted += [n for n in re.findall(r"k8s\.io\.[\w.]+", wire.type) if n not in wanted]
 
-    def messages(self) -> Iterator[Row]:
+    def messages(self, published: set[str]) -> Iterator[Row]:
+        """`published` has the names of the definitions in Kubernetes' OpenAPI document."""
         for key, package in self._messages():
             full_name = f"{package.proto_package}.{key['message']}"
             # A module with a hyphen in its name gets none here: openapi.cc derives it.
@@ -130,7 +157,7 @@ class Release:
                         or marker_values(declared.markers, "mapType"))
             yield key | {
                 "proto_full_name": full_name,
-                "openapi_name": openapi_name if openapi_name in self.definitions else "-",
+                "openapi_name": openapi_name if openapi_name in published else "-",
                 "has_typemeta": flag(any(f.name == "TypeMeta" for f in declared.fields)),
                 "map_type": "".join(map_type[:1]),
             }
@@ -184,32 +211,34 @@ class Release:
         return {"enum": "|".join(value or '""' for value in owner.constants[name]),
                 "enum_closed": flag("enum" in owner.types[name].markers)}
 
-    def resources(self) -> Iterator[Row]:
-        directory = self.kubernetes / "api/discovery"
-        for path in [directory / "api__v1.json", *sorted(directory.glob("apis__*__*.json"))]:
-            document = json.loads(path.read_text())
-            group, _, version = document["groupVersion"].rpartition("/")
-            for entry in document["resources"]:
-                resource, _, subresource = entry["name"].partition("/")
-                kind_group = entry.get("group", "" if "version" in entry else group)
-                yield {
-                    "group": group or "core", "version": version, "resource": resource,
-                    "subresource": subresource, "kind": entry["kind"],
-                    "kind_group_version":
-                        f"{kind_group}/{entry.get('version', version)}".lstrip("/"),
-                    "namespaced": flag(entry["namespaced"]),
-                    "verbs": "|".join(entry["verbs"]),
-                    "short_names": ",".join(entry.get("shortNames", [])),
-                    "categories": ",".join(entry.get("categories", [])),
-                }
 
-    def gates(self) -> Iterator[Row]:
-        """Yields the stage and default of each feature gate, which announce new behaviour."""
-        path = self.kubernetes / "test/compatibility_lifecycle/reference/versioned_feature_list.yaml"
-        for entry in ("\n" + path.read_text()).split("\n- name: ")[1:]:
-            yield {"gate": entry.split()[0],
-                   "stage": re.findall(r"preRelease: (\w*)", entry)[-1],
-                   "default": flag(re.findall(r"default: (\w+)", entry)[-1] == "true")}
+def resources(kubernetes: Path) -> Iterator[Row]:
+    directory = kubernetes / "api/discovery"
+    for path in [directory / "api__v1.json", *sorted(directory.glob("apis__*__*.json"))]:
+        document = json.loads(path.read_text())
+        group, _, version = document["groupVersion"].rpartition("/")
+        for entry in document["resources"]:
+            resource, _, subresource = entry["name"].partition("/")
+            kind_group = entry.get("group", "" if "version" in entry else group)
+            yield {
+                "group": group or "core", "version": version, "resource": resource,
+                "subresource": subresource, "kind": entry["kind"],
+                "kind_group_version":
+                    f"{kind_group}/{entry.get('version', version)}".lstrip("/"),
+                "namespaced": flag(entry["namespaced"]),
+                "verbs": "|".join(entry["verbs"]),
+                "short_names": ",".join(entry.get("shortNames", [])),
+                "categories": ",".join(entry.get("categories", [])),
+            }
+
+
+def gates(kubernetes: Path) -> Iterator[Row]:
+    """Yields the stage and default of each feature gate, which announce new behaviour."""
+    path = kubernetes / "test/compatibility_lifecycle/reference/versioned_feature_list.yaml"
+    for entry in ("\n" + path.read_text()).split("\n- name: ")[1:]:
+        yield {"gate": entry.split()[0],
+               "stage": re.findall(r"preRelease: (\w*)", entry)[-1],
+               "default": flag(re.findall(r"default: (\w+)", entry)[-1] == "true")}
 
 
 def read_table(path: Path) -> list[Row]:
@@ -245,6 +274,23 @@ def merge(table: str, old_rows: list[Row], new_rows: list[Row]) -> list[Row]:
     return new_rows + [row for key, row in old.items() if keeps_removed and key not in new]
 
 
+def extract(version: str, tables: Path, scratch: Path) -> dict[str, Iterator[Row]]:
+    """Returns the new rows of each table whose sources are available."""
+    types = ApiTypes(version, scratch)
+    try:
+        kubernetes = download("kubernetes", "v1" + version.removeprefix("v0"), scratch)
+    except UnavailableModuleError as error:
+        print("warning: api-resources.tsv and api-gates.tsv stay as they are, so run this again "
+              f"later: cannot download {error}", file=sys.stderr)
+        published = {row["openapi_name"] for row in read_table(tables / "api-messages.tsv")}
+        return {"api-messages.tsv": types.messages(published), "api-fields.tsv": types.fields()}
+    swagger = json.loads((kubernetes / "api/openapi-spec/swagger.json").read_text())
+    return {"api-messages.tsv": types.messages(set(swagger["definitions"])),
+            "api-fields.tsv": types.fields(),
+            "api-resources.tsv": resources(kubernetes),
+            "api-gates.tsv": gates(kubernetes)}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description="Writes the API tables and prints what changed.")
     parser.add_argument("version", help="a version of the k8s.io/api module, such as v0.37.3")
@@ -255,10 +301,13 @@ def main() -> None:
     if not re.fullmatch(r"v0\.\d+\.\d+(-[\w.]+)?", arguments.version):
         parser.error(f"{arguments.version} is not a module version; Kubernetes v1.37.3 is v0.37.3")
 
-    release = Release(arguments.version)
-    extracted = [release.messages(), release.fields(), release.resources(), release.gates()]
-    tables = {name: merge(name, read_table(arguments.tables / name), list(rows))
-              for name, rows in zip(KEYS, extracted, strict=True)}
+    with tempfile.TemporaryDirectory() as scratch:
+        try:
+            extracted = extract(arguments.version, arguments.tables, Path(scratch))
+        except UnavailableModuleError as error:
+            sys.exit(f"cannot download {error}")
+        tables = {name: merge(name, read_table(arguments.tables / name), list(rows))
+                  for name, rows in extracted.items()}
     if arguments.dry_run:
         return
     for name, rows in tables.items():

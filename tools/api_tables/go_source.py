@@ -47,12 +47,12 @@ def marker_values(markers: list[str], name: str) -> list[str]:
 class Package:
     """The Go types, string constants and protobuf messages of a directory."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, proto_package: str) -> None:
         self.types: dict[str, GoType] = {}
         self.constants: dict[str, list[str]] = {}  # The values of the constants of each type.
         self.literals: dict[str, str] = {}  # The quoted value of each constant.
         self.messages: dict[str, list[ProtoField]] = {}
-        self.proto_package = ""
+        self.proto_package = proto_package
         for path in sorted(directory.glob("*.go")):
             if not path.name.endswith(("_test.go", ".pb.go")) and "generated" not in path.name:
                 self._read_go(path)
@@ -98,9 +98,7 @@ class Package:
     def _read_proto(self, path: Path) -> None:
         fields: list[ProtoField] = []
         for line in path.read_text().splitlines():
-            if match := re.match(r"package ([\w.]+);", line):
-                self.proto_package = match[1]
-            elif match := re.match(r"message (\w+) {", line):
+            if match := re.match(r"message (\w+) {", line):
                 fields = self.messages[match[1]] = []
             elif not line.lstrip().startswith("//") and (match := PROTO_FIELD.match(line)):
                 fields.append(ProtoField(int(match[3]), match[2], self._qualified(match[1])))
