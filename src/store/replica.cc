@@ -11,6 +11,7 @@
 #include "raft/crc32c.h"
 #include "raft/quorum.h"
 #include "raft/rocksdb_storage.h"
+#include "store/log_versions.h"
 #include "store/member_note.h"
 #include "store/recover.h"
 #include "store/reencrypt.h"
@@ -19,22 +20,12 @@
 namespace skiff::store {
 namespace {
 
-// Whether only members that understand version 3 of the log know what the key is of.
-bool IsSinceVersion3(absl::string_view key) {
-  return ResourceOfKey(key) == nullptr || absl::StartsWith(key, "apiextensions.k8s.io/") ||
-         absl::StartsWith(key, "admissionregistration.k8s.io/");
-}
-
 // A log entry must be readable by whoever replays it, in a log of `version`: the message is parsed
 // as the kind its key names.
 absl::Status CheckOps(const Txn& txn, uint32_t version) {
   for (const Op& op : txn.ops) {
     SKIFF_RETURN_IF_ERROR(CheckKeyOf(op));
-    if (version >= 3 || !IsSinceVersion3(op.key)) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat(op.key.substr(0, op.key.find('/')),
-                     ": a member of the control plane runs an earlier program that does not know "
-                     "this: replace the program of every member first"));
+    SKIFF_RETURN_IF_ERROR(CheckFitsLogVersion(op, version));
   }
   return absl::OkStatus();
 }

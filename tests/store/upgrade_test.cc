@@ -185,7 +185,7 @@ TEST_CASE("a member that is too old for the log gets nothing, and does not start
   const absl::Status status = members.TryStart(back);
   CHECK(absl::IsFailedPrecondition(status));
   CHECK(status.message() ==
-        "the log of the cluster is of version 3, this program understands versions up to 1: start "
+        "the log of the cluster is of version 4, this program understands versions up to 1: start "
         "the newer program that the other members run");
 }
 

@@ -16,7 +16,8 @@ namespace {
 // Whether others may be let in that this one has nothing to do with.
 bool IsRefusal(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status) ||
-         absl::IsNotFound(status) || absl::IsAlreadyExists(status) || absl::IsAborted(status);
+         absl::IsNotFound(status) || absl::IsAlreadyExists(status) || absl::IsAborted(status) ||
+         absl::IsFailedPrecondition(status);
 }
 
 // A cluster from before cluster DNS may have given the usual address to another Service.
