@@ -38,6 +38,34 @@ absl::Status ParseToken(const std::string& token, uint64_t* revision, int64_t* r
   return api::BadRequest("continue key is not valid: it did not come from an earlier list");
 }
 
+// A token ends with the time of its page, after a zero byte. A member of an earlier release takes
+// that as part of the key, which selects the same next page.
+std::string WithIssueTime(absl::string_view last_key, absl::Time now) {
+  return absl::StrCat(last_key, std::string(1, '\0'), absl::ToUnixSeconds(now));
+}
+
+// Removes the time from a token's key. A token without one does not expire by its age.
+absl::Time TakeIssueTime(std::string* last_key) {
+  const size_t end = last_key->find('\0');
+  int64_t seconds = 0;
+  if (end == std::string::npos || !absl::SimpleAtoi(last_key->substr(end + 1), &seconds)) {
+    return absl::InfiniteFuture();
+  }
+  last_key->resize(end);
+  return absl::FromUnixSeconds(seconds);
+}
+
+int64_t CountKeysAfter(const store::Snapshot& snapshot, const std::string& prefix,
+                       const std::string& after) {
+  if (after.empty()) return static_cast<int64_t>(snapshot.Count(prefix));
+  int64_t count = 0;
+  snapshot.Scan(prefix, after, [&](absl::string_view, const api::ObjectPtr&) {
+    ++count;
+    return true;
+  });
+  return count;
+}
+
 // The rest of the list can still be had, of another time.
 absl::Status ExpiredPage(absl::string_view last_key) {
   metav1::Status status = api::ToMetaStatus(api::Expired(
@@ -90,6 +118,9 @@ absl::StatusOr<std::shared_ptr<const store::Snapshot>> Server::SnapshotFor(
   if (!options.continue_token.empty()) {
     SKIFF_RETURN_IF_ERROR(ParseToken(options.continue_token, &revision, remaining, after));
     exact = revision != 0;
+    // Otherwise a client that repeats one token would keep its snapshot in memory for ever.
+    const bool expired = TakeIssueTime(after) + kPinnedFor < clock_->Now();
+    if (expired && exact && revision < latest->revision()) return ExpiredPage(*after);
   }
   if (revision > latest->revision()) {
     return TooLargeResourceVersion(revision, latest->revision());
@@ -162,9 +193,9 @@ absl::StatusOr<client::ListResult> Server::ListNow(const api::ResourceInfo& reso
   if (hooked != nullptr && hooked->open()) return AwaitWebhooks();
   if (more) {
     // Counted once, then carried along. Kubernetes does not count what is selected.
-    if (after.empty()) remaining = static_cast<int64_t>(snapshot->Count(prefix));
-    if (remaining >= 0) remaining -= static_cast<int64_t>(out.items.size());
-    out.continue_token = MakeToken(out.revision, remaining, last);
+    if (remaining < 0) remaining = CountKeysAfter(*snapshot, prefix, after);
+    remaining -= static_cast<int64_t>(out.items.size());
+    out.continue_token = MakeToken(out.revision, remaining, WithIssueTime(last, clock_->Now()));
     if (selection.empty() && remaining >= 0) out.remaining = remaining;
     Pin(snapshot);
   }
