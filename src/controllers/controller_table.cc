@@ -29,6 +29,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"node-ipam-controller", MakeNodeIpamController},
       {"persistentvolume-binder-controller", MakeVolumeBinder},
       {"podcertificaterequest-cleaner-controller", MakePodCertificateRequestCleaner},
+      {"persistentvolumeclaim-usage-controller", MakeClaimUsageController},
       {"service-lb-controller", MakeLoadBalancerController},
       {"storage-version-migrator-controller", MakeStorageMigrationController},
   };

@@ -281,6 +281,19 @@ class TargetTest(AutoscalerCase):
         self.assertEqual(self.publish(50), 0)
         self.assertEqual(self.condition("ScalingActive")["reason"], "ScalingDisabled")
 
+    def test_a_workload_scales_to_zero_and_back_unless_a_user_paused_it(self):
+        self.start(workload(), autoscaler(external({"type": "Value", "value": "10"}),
+                                          minReplicas=0, behavior=NO_WINDOW))
+        self.assertEqual(self.cluster.get(HPA, "web")["metadata"]["generation"], 1)
+        self.assertEqual(self.publish(0), 0)
+        self.assertEqual(self.condition("ScaledToZero")["status"], "True")
+        self.assertEqual(self.after(60), 0)
+        self.assertEqual(self.publish(10), 1)
+        self.assertEqual(self.condition("ScaledToZero")["status"], "False")
+        self.cluster.scale("deployment", "web", 0)
+        self.assertEqual(self.publish(50), 0)
+        self.assertEqual(self.condition("ScalingActive")["reason"], "ScalingDisabled")
+
     def test_two_autoscalers_of_one_workload_do_not_fight(self):
         self.start(workload(), autoscaler(external()), autoscaler(external(), name="other"))
         self.assertEqual(self.publish(50), 1)

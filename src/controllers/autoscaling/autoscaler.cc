@@ -89,6 +89,12 @@ class AutoscalerPass {
     Warn(reason, cause);
   }
 
+  // Whether this autoscaler removed the last replica. If a user did, scaling is paused.
+  bool ScaledToZero() const {
+    const auto* condition = api::FindCondition(status_.conditions(), "ScaledToZero");
+    return condition != nullptr && condition->status() == "True";
+  }
+
   void Decide(const ScaleTarget& target) {
     const int32_t current = target.spec_replicas;
     Set("AbleToScale", true,
@@ -99,7 +105,7 @@ class AutoscalerPass {
     if (decision_.history.recommendations.empty()) {
       decision_.history.recommendations.push_back({observed_.now, current});
     }
-    if (current == 0 && spec_.min_replicas() != 0) {
+    if (current == 0 && !ScaledToZero()) {
       status_.set_desired_replicas(0);
       status_.clear_current_metrics();
       Set("ScalingActive", false,
@@ -216,6 +222,12 @@ class AutoscalerPass {
     decision_.replica_change = replicas - target.spec_replicas;
     decision_.plan.events.push_back({observed_.autoscaler, "Normal", "SuccessfulRescale", summary});
     api::SetTime(observed_.now, status_.mutable_last_scale_time());
+    if (replicas == 0) {
+      Set("ScaledToZero", true, {"ScaledToZero", "the HPA controller scaled the workload to zero"});
+    } else {
+      Set("ScaledToZero", false,
+          {"NotScaledToZero", "the HPA controller did not scale the workload to zero"});
+    }
     Set("AbleToScale", true,
         {"SucceededRescale",
          absl::StrCat("the HPA controller was able to update the target scale to ", replicas)});

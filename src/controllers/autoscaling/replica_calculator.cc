@@ -173,6 +173,7 @@ absl::StatusOr<int32_t> SingleValueReplicas(const autoscalingv2::MetricTarget& g
                : CeilReplicas(millis / target);
   }
   *current->mutable_value() = MillisToProto(millis);
+  if (workload.spec_replicas == 0) return CeilReplicas(millis / target);
   if (IsWithinTolerance(millis / target, workload)) return workload.spec_replicas;
   if (workload.pods.empty()) {
     return absl::FailedPreconditionError("no pods returned by selector while calculating replicas");
