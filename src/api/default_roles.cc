@@ -26,7 +26,7 @@ constexpr absl::string_view kWrite = "create delete deletecollection patch updat
 constexpr absl::string_view kReadWrite =
     "create delete deletecollection get list patch update watch";
 
-// What a cluster of Kubernetes v1.35 begins with, but for the roles of single controllers: here
+// What a cluster of Kubernetes v1.37 begins with, but for the roles of single controllers: here
 // they are no users of the API.
 constexpr RuleRow kRules[] = {
     {"system:aggregate-to-admin", "create", "authorization.k8s.io", "localsubjectaccessreviews"},
@@ -93,6 +93,7 @@ constexpr RuleRow kRules[] = {
      "signers", "kubernetes.io/kubelet-serving"},
     {"system:certificates.k8s.io:legacy-unknown-approver", "approve", "certificates.k8s.io",
      "signers", "kubernetes.io/legacy-unknown"},
+    {"system:cluster-trust-bundle-discovery", kRead, "certificates.k8s.io", "clustertrustbundles"},
     {"system:discovery", "get", "",
      "/api /api/* /apis /apis/* /healthz /livez /openapi /openapi/* /readyz /version "
      "/version/"},
@@ -136,6 +137,9 @@ constexpr RuleRow kRules[] = {
     {"", "get list patch update watch", "resource.k8s.io", "resourceclaims/status"},
     {"", "update", "", "pods/finalizers"},
     {"", kRead, "resource.k8s.io", "resourceslices"},
+    {"", "create delete", "resource.k8s.io", "resourceclaims"},
+    {"", kRead, "resource.k8s.io", "devicetaintrules"},
+    {"", "patch update", "resource.k8s.io", "resourceclaims/binding"},
     {"system:kubelet-api-admin", kRead, "", "nodes"},
     {"", "proxy", "", "nodes"},
     {"", "*", "", "nodes/log nodes/metrics nodes/proxy nodes/stats"},
@@ -171,7 +175,9 @@ constexpr RuleRow kRules[] = {
     {"", kRead, "node.k8s.io", "runtimeclasses"},
     {"", "get", "resource.k8s.io", "resourceclaims"},
     {"", "deletecollection", "resource.k8s.io", "resourceslices"},
+    {"", kRead, "certificates.k8s.io", "clustertrustbundles"},
     {"", "get", "", "serviceaccounts"},
+    {"", "create get list watch", "certificates.k8s.io", "podcertificaterequests"},
     {"system:node-bootstrapper", "create get list watch", "certificates.k8s.io",
      "certificatesigningrequests"},
     {"system:node-problem-detector", "get", "", "nodes"},
@@ -208,6 +214,7 @@ struct BindingRow {
 constexpr BindingRow kBindings[] = {
     {"cluster-admin", "Group", "system:masters"},
     {"system:basic-user", "Group", "system:authenticated"},
+    {"system:cluster-trust-bundle-discovery", "Group", "system:serviceaccounts"},
     {"system:discovery", "Group", "system:authenticated"},
     {"system:kube-controller-manager", "User", "system:kube-controller-manager"},
     {"system:kube-dns", "ServiceAccount", "kube-dns"},

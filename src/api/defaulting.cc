@@ -1,6 +1,7 @@
 #include "api/defaulting.h"
 
 #include "api/defaulting_internal.h"
+#include "api/feature_gates.h"
 #include "api/int_or_string.h"
 #include "k8s.io/api/admissionregistration/v1/generated.pb.h"
 #include "k8s.io/api/autoscaling/v2/generated.pb.h"
@@ -166,6 +167,7 @@ void SetDefaults(google::protobuf::Message* object) {
       MakeDefaults<admissionregistrationv1::ValidatingWebhookConfiguration,
                    ValidatingWebhookDefaults>(),
   };
+  DropDisabledFields(object);
   const auto* kind = object->GetDescriptor();
   for (const Defaults& defaults : kDefaults) {
     if (defaults.kind == kind) return defaults.complete(object);

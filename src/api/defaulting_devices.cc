@@ -9,6 +9,9 @@ template <typename R>
 void WantedDefaults(R* request) {
   if (request->allocation_mode().empty()) request->set_allocation_mode("ExactCount");
   if (request->allocation_mode() == "ExactCount" && request->count() == 0) request->set_count(1);
+  for (resourcev1::DeviceToleration& toleration : *request->mutable_tolerations()) {
+    if (toleration.operator_().empty()) toleration.set_operator_("Equal");
+  }
 }
 
 void ClaimSpecDefaults(resourcev1::ResourceClaimSpec* spec) {

@@ -53,6 +53,9 @@ void CsiDriverDefaults(storagev1::CSIDriver* driver) {
   if (spec->volume_lifecycle_modes().empty()) spec->add_volume_lifecycle_modes("Persistent");
   if (!spec->has_requires_republish()) spec->set_requires_republish(false);
   if (!spec->has_se_linux_mount()) spec->set_se_linux_mount(false);
+  if (!spec->has_prevent_pod_scheduling_if_missing()) {
+    spec->set_prevent_pod_scheduling_if_missing(false);
+  }
 }
 
 void VolumeAttachmentDefaults(storagev1::VolumeAttachment* attachment) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "api/kubernetes_version.h"
 #include "base/big_endian.h"
 #include "base/status.h"
 
@@ -68,7 +69,7 @@ void HealthCall::Submit(const std::string& authority) {
       Field(":authority", authority),
       Field("content-type", "application/grpc"),
       Field("te", "trailers"),
-      Field("user-agent", "kube-probe/1.35"),
+      Field("user-agent", api::kProbeUserAgent),
   };
   nghttp2_data_provider body{};
   body.read_callback = &HealthCall::OnRead;

@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "api/kubernetes_version.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
@@ -53,7 +54,8 @@ absl::StatusOr<HttpAnswer> Get(const corev1::HTTPGetAction& action, const Handle
 
 absl::StatusOr<std::string> ProbeHttp(const corev1::HTTPGetAction& action,
                                       const HandlerTarget& target, absl::Duration timeout) {
-  SKIFF_ASSIGN_OR_RETURN(const HttpAnswer answer, Get(action, target, "kube-probe/1.35", timeout));
+  SKIFF_ASSIGN_OR_RETURN(const HttpAnswer answer,
+                         Get(action, target, api::kProbeUserAgent, timeout));
   if (answer.status < 200 || answer.status >= 400) {
     return absl::UnavailableError(
         absl::StrCat("HTTP probe failed with statuscode: ", answer.status));
@@ -185,7 +187,7 @@ absl::Status RunHook(const corev1::LifecycleHandler& hook, const HandlerTarget& 
   }
   if (hook.has_http_get()) {
     // Whatever it answers: the hook was told.
-    return Get(hook.http_get(), target, "kube-lifecycle/1.35", timeout).status();
+    return Get(hook.http_get(), target, api::kLifecycleUserAgent, timeout).status();
   }
   if (hook.has_tcp_socket()) {
     return absl::UnimplementedError(

@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "api/conditions.h"
 #include "api/host_limitations.h"
+#include "api/kubernetes_version.h"
 #include "api/quantity.h"
 #include "api/time.h"
 #include "base/architecture.h"
@@ -51,7 +52,7 @@ const corev1::NodeSystemInfo& SystemInfo() {
     out.set_kernel_version(machine.release);
     out.set_os_image(OsName());
     out.set_container_runtime_version("skiff://" SKIFF_VERSION);
-    out.set_kubelet_version("v1.35.0");
+    out.set_kubelet_version(api::kKubernetesVersion);
     out.set_operating_system("linux");
     out.set_architecture(kArchitecture);
     return out;

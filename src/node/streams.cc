@@ -120,7 +120,7 @@ void Node::OpenPort(const std::string& pod_namespace, const std::string& pod_nam
       const bool shares = pod->object->As<corev1::Pod>().spec().host_network();
       address = shares ? options_.host_ip : pod->ip;
       // The machine's own localhost is nobody's but its own.
-      if (!api::CheckIpLoosely(address).empty() || !api::CheckEndpointIp(address).empty()) {
+      if (!api::CheckEndpointIp(address).empty()) {
         return Refuse(reply_on, std::move(started), api::BadRequest("address not allowed"));
       }
     }

@@ -64,7 +64,8 @@ TEST_CASE("AClaimRequestsDevicesOfAClass") {
        {R"({"spec": {"devices": {"constraints": [{"requests": ["tpu"]}]}}})",
         "spec.devices.constraints[0].requests[0]: Invalid value: \"tpu\": must be the name of a "
         "request in the claim or the name of a request and a subrequest separated by '/'; "
-        "spec.devices.constraints[0].matchAttribute: Required value"},
+        "spec.devices.constraints[0]: Required value: exactly one of \"matchAttribute\" or "
+        "\"distinctAttribute\" is required, but multiple fields are set"},
        {R"({"spec": {"devices": {"constraints": [{"matchAttribute": "numa"}]}}})",
         "spec.devices.constraints[0].matchAttribute: Invalid value: \"numa\": a fully qualified "
         "name must be a domain and a name separated by a slash"},

@@ -234,11 +234,11 @@ TEST_CASE("AutoscalerFaultsNameTheirField") {
                               "; spec.metrics[0].type: Unsupported value: \"Wind\": " + types;
   const RuleRow rows[] = {
       {R"({"spec": {"minReplicas": 0}})",
-       "spec.minReplicas: Invalid value: 0: must be greater than or equal to 1; spec.metrics: "
+       "spec.metrics: "
        "Forbidden: must specify at least one Object or External metric to support scaling to zero "
        "replicas"},
       {R"({"spec": {"maxReplicas": 0}})",
-       "spec.maxReplicas: Invalid value: 0: must be greater than 0; spec.maxReplicas: Invalid "
+       "spec.maxReplicas: Required value; spec.maxReplicas: Invalid "
        "value: 0: must be greater than or equal to `minReplicas`"},
       {R"({"spec": {"scaleTargetRef": {"kind": "", "name": "a/b"}}})",
        "spec.scaleTargetRef.kind: Required value; spec.scaleTargetRef.name: Invalid value: "

@@ -374,8 +374,9 @@ TEST_CASE("ServicesNeedPortsAndKeepTheirAddress") {
   CHECK(changed([](auto* s) { s->mutable_spec()->clear_ports(); }) == "spec.ports: Required value");
   CHECK(changed([](auto* s) { s->mutable_spec()->add_ports()->set_port(81); }) ==
         "spec.ports[0].name: Required value; spec.ports[1].name: Required value");
-  CHECK(absl::StartsWith(changed([](auto* s) { s->mutable_metadata()->set_name("0s"); }),
-                         "metadata.name: Invalid value: \"0s\": a DNS-1035 label must consist of"));
+  CHECK(changed([](auto* s) { s->mutable_metadata()->set_name("0s"); }) == "");
+  CHECK(absl::StartsWith(changed([](auto* s) { s->mutable_metadata()->set_name("-s"); }),
+                         "metadata.name: Invalid value: \"-s\": a lowercase RFC 1123 label must"));
   CHECK(changed([](auto* s) { s->mutable_spec()->set_type("Magic"); }) ==
         "spec.type: Unsupported value: \"Magic\": supported values: \"ClusterIP\", "
         "\"ExternalName\", \"LoadBalancer\", \"NodePort\"");

@@ -1,4 +1,4 @@
-"""tools/regenerate.sh reproduces the checked-in .proto files and resources.inc exactly."""
+"""tools/regenerate.sh reproduces the checked-in .proto files and .inc tables exactly."""
 
 import pathlib
 import subprocess
@@ -8,7 +8,7 @@ import pages
 
 
 def generated_files(root):
-    paths = [root / "resources.inc", *(root / "proto/k8s.io").rglob("*.proto")]
+    paths = [*root.glob("*.inc"), *(root / "proto/k8s.io").rglob("*.proto")]
     return {str(path.relative_to(root)): path.read_bytes() for path in paths}
 
 

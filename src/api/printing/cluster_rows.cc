@@ -131,7 +131,8 @@ Cells NodeRow(const corev1::Node& node, absl::Time now) {
           NodeAddress(node, "InternalIP"),
           NodeAddress(node, "ExternalIP"),
           OrUnknown(info.os_image()),
-          OrUnknown(info.kernel_version()),
+          absl::StrCat(OrUnknown(info.kernel_version()),
+                       info.architecture().empty() ? "" : " (" + info.architecture() + ")"),
           OrUnknown(info.container_runtime_version())};
 }
 

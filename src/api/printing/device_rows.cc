@@ -1,5 +1,6 @@
 #include "absl/strings/str_join.h"
 #include "api/printing/rows.h"
+#include "api/time.h"
 #include "k8s.io/api/resource/v1/generated.pb.h"
 
 namespace skiff::api::printing {
@@ -12,6 +13,14 @@ constexpr Column kSlice[] = {
     {"Node", "string", "", "Node that has the devices.", 0},
     {"Driver", "string", "", "Driver of the devices.", 0},
     {"Pool", "string", "", "Pool that they belong to.", 0},
+    kAge,
+};
+constexpr Column kTaintRule[] = {
+    kName,
+    {"Key", "string", "", "Key of the taint.", 0},
+    {"Value", "string", "", "Value of the taint.", 0},
+    {"Effect", "string", "", "Effect of the taint on claims that do not tolerate it.", 0},
+    {"TimeAdded", "string", "", "Time since the taint got its effect.", 0},
     kAge,
 };
 
@@ -42,11 +51,22 @@ Cells SliceRow(const resourcev1::ResourceSlice& slice, absl::Time now) {
           slice.spec().pool().name(), Age(slice.metadata(), now)};
 }
 
+Cells TaintRuleRow(const resourcev1::DeviceTaintRule& rule, absl::Time now) {
+  const resourcev1::DeviceTaint& taint = rule.spec().taint();
+  return {rule.metadata().name(),
+          taint.key(),
+          taint.value(),
+          taint.effect(),
+          HumanAge(taint.time_added(), now),
+          Age(rule.metadata(), now)};
+}
+
 }  // namespace
 
 std::span<const Table> DeviceTables() {
   static const Table kTables[] = {
       MakeTable<resourcev1::DeviceClass, NameAndAge<resourcev1::DeviceClass>>(kNameAndAge),
+      MakeTable<resourcev1::DeviceTaintRule, TaintRuleRow>(kTaintRule),
       MakeTable<resourcev1::ResourceClaim, ClaimRow>(kClaim),
       MakeTable<resourcev1::ResourceClaimTemplate, NameAndAge<resourcev1::ResourceClaimTemplate>>(
           kNameAndAge),

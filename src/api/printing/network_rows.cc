@@ -3,6 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/ingress_class.h"
 #include "api/printing/rows.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
@@ -93,8 +94,11 @@ Cells IngressClassRow(const networkingv1::IngressClass& ingress_class, absl::Tim
     if (ref.has_a_pi_group()) absl::StrAppend(&parameters, ".", ref.a_pi_group());
     absl::StrAppend(&parameters, "/", ref.name());
   }
-  return {ingress_class.metadata().name(), ingress_class.spec().controller(), parameters,
-          Age(ingress_class.metadata(), now)};
+  const auto& annotations = ingress_class.metadata().annotations();
+  const auto mark = annotations.find(kDefaultIngressClassAnnotation);
+  const bool is_default = mark != annotations.end() && mark->second == "true";
+  return {ingress_class.metadata().name() + (is_default ? " (default)" : ""),
+          ingress_class.spec().controller(), parameters, Age(ingress_class.metadata(), now)};
 }
 
 Cells NetworkPolicyRow(const networkingv1::NetworkPolicy& policy, absl::Time now) {

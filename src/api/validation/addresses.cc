@@ -138,28 +138,22 @@ bool IpNetwork::Contains(const IpAddress& other) const {
 std::string IpNetwork::ToString() const { return absl::StrCat(address.ToString(), "/", prefix); }
 
 Sentences CheckIpLoosely(absl::string_view text) {
-  return OneIf(!IpAddress::ParseLoosely(text).has_value(),
-               "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)");
+  const std::optional<IpAddress> ip = IpAddress::ParseLoosely(text);
+  if (!ip.has_value()) return {"must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"};
+  if (HasV4Zeros(text)) return {"must not have leading 0s"};
+  return OneIf(ip->is_v4 && absl::StrContains(text, ':'),
+               "must not be an IPv4-mapped IPv6 address");
 }
 
 Sentences CheckIpStrictly(absl::string_view text) {
-  const std::optional<IpAddress> ip = IpAddress::ParseLoosely(text);
-  if (!ip.has_value()) return CheckIpLoosely(text);
-  if (HasV4Zeros(text)) return {"must not have leading 0s"};
-  if (ip->is_v4 && absl::StrContains(text, ':')) {
-    return {"must not be an IPv4-mapped IPv6 address"};
-  }
-  return Canonical(text, ip->ToString());
+  const Sentences faults = CheckIpLoosely(text);
+  return faults.empty() ? Canonical(text, IpAddress::ParseLoosely(text)->ToString()) : faults;
 }
 
 Sentences CheckNetworkLoosely(absl::string_view text) {
-  return OneIf(!IpNetwork::ParseLoosely(text).has_value(),
-               "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)");
-}
-
-Sentences CheckNetworkStrictly(absl::string_view text) {
   const std::optional<IpNetwork> network = IpNetwork::ParseLoosely(text);
-  if (!network.has_value()) return CheckNetworkLoosely(text);
+  if (!network.has_value())
+    return {"must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"};
   const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(text, '/');
   if (HasV4Zeros(parts.first) || HasLeadingZero(parts.second)) {
     return {"must not have leading 0s in IP or prefix length"};
@@ -167,8 +161,12 @@ Sentences CheckNetworkStrictly(absl::string_view text) {
   if (!network->address.is_v4 && IsMapped(*IpAddress::ParseLoosely(parts.first))) {
     return {"must not have an IPv4-mapped IPv6 address"};
   }
-  if (!network->is_masked) return {"must not have bits set beyond the prefix length"};
-  return Canonical(text, network->ToString());
+  return OneIf(!network->is_masked, "must not have bits set beyond the prefix length");
+}
+
+Sentences CheckNetworkStrictly(absl::string_view text) {
+  const Sentences faults = CheckNetworkLoosely(text);
+  return faults.empty() ? Canonical(text, IpNetwork::ParseLoosely(text)->ToString()) : faults;
 }
 
 Sentences CheckInterfaceAddress(absl::string_view text) {

@@ -1,6 +1,7 @@
 // IP addresses and networks as texts: what they are, and Kubernetes' sentence for what they should
-// not be. "Loosely" is how fields that are older than the strict rules read them: leading zeros do
-// not matter, and an IPv4 address may be written as an IPv6 one.
+// not be. ParseLoosely reads what older rules let clients store: leading zeros do not matter, and
+// an IPv4 address may be written as an IPv6 one. The loose checks reject those forms, and the
+// strict checks also require the canonical text.
 //
 // Threads: any.
 #pragma once

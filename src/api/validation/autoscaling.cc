@@ -253,15 +253,18 @@ void CheckScalingRules(const autoscalingv2::HPAScalingRules& rules, const Path& 
   }
 }
 
-void CheckSpec(const autoscalingv2::HorizontalPodAutoscalerSpec& spec, int32_t least,
-               bool group_needed, ErrorList* errors) {
+void CheckSpec(const autoscalingv2::HorizontalPodAutoscalerSpec& spec, bool group_needed,
+               ErrorList* errors) {
   const Path path("spec");
-  if (spec.has_min_replicas() && spec.min_replicas() < least) {
+  if (spec.has_min_replicas() && spec.min_replicas() < 0) {
     errors->Invalid(path / "minReplicas", spec.min_replicas(),
-                    absl::StrCat("must be greater than or equal to ", least));
+                    "must be greater than or equal to 0");
   }
-  if (spec.max_replicas() < 1) {
-    errors->Invalid(path / "maxReplicas", spec.max_replicas(), "must be greater than 0");
+  if (spec.max_replicas() == 0) {
+    errors->Required(path / "maxReplicas");
+  } else if (spec.max_replicas() < 0) {
+    errors->Invalid(path / "maxReplicas", spec.max_replicas(),
+                    "must be greater than or equal to 1");
   }
   if (spec.has_min_replicas() && spec.max_replicas() < spec.min_replicas()) {
     errors->Invalid(path / "maxReplicas", spec.max_replicas(),
@@ -286,17 +289,16 @@ bool NeedsGroup(const autoscalingv2::HorizontalPodAutoscalerSpec& spec) {
 }  // namespace
 
 void CheckAutoscaler(const autoscalingv2::HorizontalPodAutoscaler& autoscaler, ErrorList* errors) {
-  CheckSpec(autoscaler.spec(), 1, NeedsGroup(autoscaler.spec()), errors);
+  CheckSpec(autoscaler.spec(), NeedsGroup(autoscaler.spec()), errors);
 }
 
 void CheckAutoscalerUpdate(const autoscalingv2::HorizontalPodAutoscaler& now,
                            const autoscalingv2::HorizontalPodAutoscaler& old, ErrorList* errors) {
   // What was stored under looser rules stays changeable.
-  const bool from_zero = old.spec().has_min_replicas() && old.spec().min_replicas() == 0;
   const bool without_group =
       NeedsGroup(old.spec()) &&
       !ApiVersionFault(old.spec().scale_target_ref().api_version(), true).empty();
-  CheckSpec(now.spec(), from_zero ? 0 : 1, NeedsGroup(now.spec()) && !without_group, errors);
+  CheckSpec(now.spec(), NeedsGroup(now.spec()) && !without_group, errors);
 }
 
 void CheckAutoscalerStatus(const autoscalingv2::HorizontalPodAutoscaler& now,

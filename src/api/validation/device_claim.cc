@@ -1,4 +1,5 @@
 #include "absl/strings/match.h"
+#include "api/pod_resources.h"
 #include "api/same.h"
 #include "api/validation/device_parts.h"
 #include "api/validation/names.h"
@@ -31,6 +32,7 @@ void CheckWanted(const R& request, const Path& path, ErrorList* errors) {
   } else {
     errors->NotSupported(path / "allocationMode", request.allocation_mode(), {"All", "ExactCount"});
   }
+  CheckDeviceTolerations(request.tolerations(), path / "tolerations", errors);
 }
 
 void CheckRequest(const resourcev1::DeviceRequest& request, const Path& path, ErrorList* errors) {
@@ -59,14 +61,19 @@ void CheckRequest(const resourcev1::DeviceRequest& request, const Path& path, Er
 void CheckConstraint(const resourcev1::DeviceConstraint& constraint, const RequestNames& names,
                      const Path& path, ErrorList* errors) {
   CheckRequestNames(constraint.requests(), names, path / "requests", errors);
-  const Path at = path / "matchAttribute";
-  if (!constraint.has_match_attribute()) {
-    errors->Required(at);
+  const bool matches = constraint.has_match_attribute();
+  if (!matches && !constraint.has_distinct_attribute()) {
+    errors->Required(path,
+                     "exactly one of \"matchAttribute\" or \"distinctAttribute\" is required, but "
+                     "multiple fields are set");
     return;
   }
-  CheckAttributeName(constraint.match_attribute(), at, errors);
-  if (!absl::StrContains(constraint.match_attribute(), "/")) {
-    errors->Invalid(at, constraint.match_attribute(),
+  const Path at = path / (matches ? "matchAttribute" : "distinctAttribute");
+  const std::string& name =
+      matches ? constraint.match_attribute() : constraint.distinct_attribute();
+  CheckAttributeName(name, at, errors);
+  if (!absl::StrContains(name, "/")) {
+    errors->Invalid(at, name,
                     "a fully qualified name must be a domain and a name separated by a slash");
   }
 }
@@ -101,6 +108,12 @@ void CheckDeviceClass(const resourcev1::DeviceClass& device_class, ErrorList* er
             [&](const auto& config, const Path& one) {
               CheckDeviceConfiguration(config.device_configuration(), one, errors);
             });
+  const std::string& name = spec.extended_resource_name();
+  if (spec.has_extended_resource_name() &&
+      (IsNativeResource(name) || absl::StartsWith(name, "requests.") ||
+       !CheckQualifiedName("requests." + name).empty())) {
+    errors->Invalid(path / "extendedResourceName", name, "must be a valid extended resource name");
+  }
 }
 
 void CheckResourceClaim(const resourcev1::ResourceClaim& claim, ErrorList* errors) {

@@ -1,5 +1,8 @@
 #include "api/validation/device_parts.h"
 
+#include <algorithm>
+#include <functional>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "api/validation/names.h"
@@ -11,6 +14,7 @@ constexpr size_t kMaxExpression = 10 * 1024;
 constexpr size_t kMaxDriverData = 10 * 1024;
 constexpr size_t kMaxIdentifier = 32;
 constexpr size_t kMaxPoolName = 253;
+constexpr int kMaxBindingConditions = 4;
 
 void CheckIdentifier(absl::string_view name, const Path& path, ErrorList* errors) {
   if (name.size() > kMaxIdentifier) errors->TooLong(path, kMaxIdentifier);
@@ -114,6 +118,30 @@ void CheckAttributeName(absl::string_view name, const Path& path, ErrorList* err
     errors->Invalid(path, "", "the name must not be empty");
   } else {
     CheckIdentifier(parts[1], path, errors);
+  }
+}
+
+void CheckBindingConditions(const google::protobuf::RepeatedPtrField<std::string>& success,
+                            const google::protobuf::RepeatedPtrField<std::string>& failure,
+                            const Path& path, ErrorList* errors) {
+  const auto check = [&](const std::string& type, const Path& at) {
+    errors->InvalidEach(at, type, CheckQualifiedName(type));
+  };
+  const Path success_path = path / "bindingConditions";
+  const Path failure_path = path / "bindingFailureConditions";
+  CheckSet(success, kMaxBindingConditions, success_path, errors, check, std::identity());
+  CheckSet(failure, kMaxBindingConditions, failure_path, errors, check, std::identity());
+  for (int i = 0; i < std::min(failure.size(), kMaxBindingConditions); ++i) {
+    if (std::find(success.begin(), success.end(), failure[i]) == success.end()) continue;
+    errors->Invalid(failure_path[i], failure[i],
+                    "bindingFailureConditions must not overlap with bindingConditions");
+  }
+  if (success.empty() && !failure.empty()) {
+    errors->Invalid(success_path, success,
+                    "bindingConditions are required to use bindingFailureConditions");
+  } else if (failure.empty() && !success.empty()) {
+    errors->Invalid(failure_path, failure,
+                    "bindingFailureConditions are required to use bindingConditions");
   }
 }
 

@@ -52,5 +52,26 @@ void CheckDriverData(const std::string& json, const Path& path, ErrorList* error
 void CheckPoolName(const std::string& name, const Path& path, ErrorList* errors);
 // [domain/]identifier.
 void CheckAttributeName(absl::string_view name, const Path& path, ErrorList* errors);
+// `path`: of the Device or DeviceRequestAllocationResult that has both lists.
+void CheckBindingConditions(const google::protobuf::RepeatedPtrField<std::string>& success,
+                            const google::protobuf::RepeatedPtrField<std::string>& failure,
+                            const Path& path, ErrorList* errors);
+
+// device_taint.cc
+void CheckDeviceTaints(const resourcev1::Device& device, const Path& path, ErrorList* errors);
+void CheckDeviceTolerations(
+    const google::protobuf::RepeatedPtrField<resourcev1::DeviceToleration>& tolerations,
+    const Path& path, ErrorList* errors);
+void CheckDeviceTaintRule(const resourcev1::DeviceTaintRule& rule, ErrorList* errors);
+void CheckDeviceTaintRuleStatus(const resourcev1::DeviceTaintRule& now,
+                                const resourcev1::DeviceTaintRule& old, ErrorList* errors);
+
+// device_capacity.cc
+void CheckSharedCounters(const resourcev1::ResourceSliceSpec& spec, const Path& path,
+                         ErrorList* errors);
+void CheckConsumedCounters(const resourcev1::Device& device, const Path& path, ErrorList* errors);
+// `shareable`: whether the device allows several allocations.
+void CheckRequestPolicy(const resourcev1::DeviceCapacity& capacity, bool shareable,
+                        const Path& path, ErrorList* errors);
 
 }  // namespace skiff::api

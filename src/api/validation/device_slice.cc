@@ -13,6 +13,7 @@ namespace skiff::api {
 namespace {
 
 constexpr int kMaxDevices = 128;
+constexpr int kMaxDevicesWithTaintsOrCounters = 64;
 constexpr size_t kMaxAttributeValue = 64;
 constexpr size_t kMaxAttributeName = 63 + 1 + 32;
 
@@ -73,6 +74,42 @@ std::string Shortened(const std::string& key) {
   return absl::StrCat(key.substr(0, (kept + 1) / 2), "...", key.substr(key.size() - kept / 2));
 }
 
+// `per_device`: whether the slice leaves the choice of nodes to its devices.
+void CheckDeviceNodes(const resourcev1::Device& device, bool per_device, const Path& path,
+                      ErrorList* errors) {
+  if (!per_device) {
+    if (!device.has_node_name() && !device.has_node_selector() && !device.has_all_nodes()) return;
+    return errors->Invalid(path, nullptr,
+                           "`nodeName`, `nodeSelector` and `allNodes` can only be set if "
+                           "`perDeviceNodeSelection` is set to true in the ResourceSlice spec");
+  }
+  std::vector<std::string> given;
+  if (!device.node_name().empty()) {
+    given.push_back("`nodeName`");
+    errors->InvalidEach(path / "nodeName", device.node_name(),
+                        CheckDns1123Subdomain(device.node_name()));
+  } else if (device.has_node_name()) {
+    errors->Invalid(path / "nodeName", "", "must not be empty");
+  }
+  if (device.has_node_selector()) {
+    given.push_back("`nodeSelector`");
+    CheckNodeSelector(device.node_selector(), path / "nodeSelector", errors);
+  }
+  if (device.all_nodes()) {
+    given.push_back("`allNodes`");
+  } else if (device.has_all_nodes()) {
+    errors->Invalid(path / "allNodes", false, "must be either unset or set to true");
+  }
+  constexpr absl::string_view kOne =
+      "exactly one of `nodeName`, `nodeSelector`, or `allNodes` is required when "
+      "`perDeviceNodeSelection` is set to true in the ResourceSlice spec";
+  if (given.empty()) {
+    errors->Required(path, kOne);
+  } else if (given.size() > 1) {
+    errors->Invalid(path, absl::StrCat("{", absl::StrJoin(given, ", "), "}"), kOne);
+  }
+}
+
 void CheckDevice(const resourcev1::Device& device, const Path& path, ErrorList* errors) {
   errors->InvalidEach(path / "name", device.name(), CheckDns1123Label(device.name()));
   const int parts = static_cast<int>(device.attributes().size() + device.capacity().size());
@@ -87,8 +124,14 @@ void CheckDevice(const resourcev1::Device& device, const Path& path, ErrorList* 
     CheckAttribute(attribute, at, errors);
   }
   for (const auto& [name, capacity] : device.capacity()) {
-    CheckAttributeName(name, (path / "capacity").Key(Shortened(name)), errors);
+    const Path at = (path / "capacity").Key(Shortened(name));
+    CheckAttributeName(name, at, errors);
+    CheckRequestPolicy(capacity, device.allow_multiple_allocations(), at / "requestPolicy", errors);
   }
+  CheckDeviceTaints(device, path, errors);
+  CheckConsumedCounters(device, path, errors);
+  CheckBindingConditions(device.binding_conditions(), device.binding_failure_conditions(), path,
+                         errors);
 }
 
 void CheckPool(const resourcev1::ResourcePool& pool, const Path& path, ErrorList* errors) {
@@ -132,6 +175,11 @@ void CheckNodes(const resourcev1::ResourceSliceSpec& spec, const Path& path, Err
       errors->Invalid(path / "allNodes", false, "must be either unset or set to true");
     }
   }
+  if (spec.per_device_node_selection()) {
+    given.push_back("`perDeviceNodeSelection`");
+  } else if (spec.has_per_device_node_selection()) {
+    errors->Invalid(path / "perDeviceNodeSelection", false, "must be either unset or set to true");
+  }
   constexpr absl::string_view kOne =
       "exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required";
   if (given.empty()) {
@@ -150,10 +198,21 @@ void CheckResourceSlice(const resourcev1::ResourceSlice& slice, ErrorList* error
   CheckDriverName(spec.driver(), path / "driver", errors);
   CheckPool(spec.pool(), path / "pool", errors);
   CheckNodes(spec, path, errors);
+  if (!spec.shared_counters().empty() && !spec.devices().empty()) {
+    errors->Invalid(path, "", "only one of `sharedCounters` or `devices` is allowed");
+  }
+  const bool plain = std::all_of(spec.devices().begin(), spec.devices().end(), [](const auto& one) {
+    return one.taints().empty() && one.consumes_counters().empty();
+  });
   CheckSet(
-      spec.devices(), kMaxDevices, path / "devices", errors,
-      [&](const auto& device, const Path& at) { CheckDevice(device, at, errors); },
+      spec.devices(), plain ? kMaxDevices : kMaxDevicesWithTaintsOrCounters, path / "devices",
+      errors,
+      [&](const auto& device, const Path& at) {
+        CheckDevice(device, at, errors);
+        CheckDeviceNodes(device, spec.per_device_node_selection(), at, errors);
+      },
       [](const auto& device) { return device.name(); });
+  CheckSharedCounters(spec, path, errors);
 }
 
 void CheckResourceSliceUpdate(const resourcev1::ResourceSlice& now,

@@ -1,4 +1,7 @@
 // What is allocated to a claim of devices, and what drivers tell of it.
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "api/same.h"
 #include "api/validation/addresses.h"
@@ -16,7 +19,15 @@ constexpr int kMaxIps = 16;
 // DeviceRequestAllocationResult or AllocatedDeviceStatus.
 template <typename D>
 std::string DeviceOf(const D& device) {
-  return absl::StrCat(device.driver(), "/", device.pool(), "/", device.device());
+  return absl::StrCat(device.driver(), "/", device.pool(), "/", device.device(),
+                      device.has_share_id() ? "/" : "", device.share_id());
+}
+
+bool IsLowerCaseUuid(absl::string_view text) {
+  constexpr absl::string_view kForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+  return std::ranges::equal(text, kForm, [](char c, char form) {
+    return form == '-' ? c == '-' : absl::ascii_isxdigit(c) && !absl::ascii_isupper(c);
+  });
 }
 
 template <typename D>
@@ -24,6 +35,11 @@ void CheckDeviceName(const D& device, const Path& path, ErrorList* errors) {
   CheckDriverName(device.driver(), path / "driver", errors);
   CheckPoolName(device.pool(), path / "pool", errors);
   errors->InvalidEach(path / "device", device.device(), CheckDns1123Label(device.device()));
+  if (device.has_share_id() && !IsLowerCaseUuid(device.share_id())) {
+    errors->Invalid(path / "shareID", device.share_id(),
+                    "uid must be in RFC 4122 normalized form, "
+                    "`xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx` with lowercase hexadecimal characters");
+  }
 }
 
 void CheckConsumer(const resourcev1::ResourceClaimConsumerReference& consumer, const Path& path,
@@ -40,6 +56,9 @@ void CheckAllocation(const resourcev1::AllocationResult& allocation, const Reque
             [&](const auto& result, const Path& at) {
               CheckRequestName(result.request(), names, at / "request", errors);
               CheckDeviceName(result, at, errors);
+              CheckBindingConditions(result.binding_conditions(),
+                                     result.binding_failure_conditions(), at, errors);
+              CheckDeviceTolerations(result.tolerations(), at / "tolerations", errors);
             });
   CheckEach(allocation.devices().config(), 2 * kMaxDeviceParts, devices / "config", errors,
             [&](const auto& config, const Path& at) {

@@ -44,7 +44,7 @@ void CheckServiceBackend(const networkingv1::IngressServiceBackend& service, con
   if (service.name().empty()) {
     errors->Required(at / "name");
   } else {
-    errors->InvalidEach(at / "name", service.name(), CheckDns1035Label(service.name()));
+    errors->InvalidEach(at / "name", service.name(), CheckDns1123Label(service.name()));
   }
   const networkingv1::ServiceBackendPort& port = service.port();
   if (!port.name().empty() && port.number() != 0) {

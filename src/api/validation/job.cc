@@ -1,4 +1,5 @@
 #include "absl/strings/str_cat.h"
+#include "api/conditions.h"
 #include "api/same.h"
 #include "api/selector.h"
 #include "api/validation/kinds.h"
@@ -67,11 +68,28 @@ void CheckCounts(const batchv1::JobSpec& spec, const Path& path, ErrorList* erro
   }
 }
 
-// A template that differs only in what a suspended Job, which has no pods yet, may change.
+using JobContainers = google::protobuf::RepeatedPtrField<corev1::Container>;
+
+void PutBackResources(const JobContainers& before, JobContainers* after) {
+  for (int i = 0; i < std::min(before.size(), after->size()); ++i) {
+    corev1::Container& container = (*after)[i];
+    container.clear_resources();
+    if (before[i].has_resources()) *container.mutable_resources() = before[i].resources();
+  }
+}
+
+bool IsSuspendedWithoutPods(const batchv1::Job& job) {
+  const auto* suspended = FindCondition(job.status().conditions(), "Suspended");
+  return job.spec().suspend() && job.status().active() == 0 &&
+         (!job.status().has_start_time() ||
+          (suspended != nullptr && suspended->status() == "True"));
+}
+
+// A template that differs only in what a suspended Job, which has no pods, may change.
 bool SameTemplate(const batchv1::Job& now, const batchv1::Job& old) {
   corev1::PodTemplateSpec after = now.spec().template_();
   const corev1::PodTemplateSpec& before = old.spec().template_();
-  if (old.spec().suspend() && !old.status().has_start_time()) {
+  if (IsSuspendedWithoutPods(old)) {
     *after.mutable_metadata()->mutable_labels() = before.metadata().labels();
     *after.mutable_metadata()->mutable_annotations() = before.metadata().annotations();
     corev1::PodSpec* spec = after.mutable_spec();
@@ -79,6 +97,8 @@ bool SameTemplate(const batchv1::Job& now, const batchv1::Job& old) {
     *spec->mutable_tolerations() = before.spec().tolerations();
     *spec->mutable_scheduling_gates() = before.spec().scheduling_gates();
     PutBackNodeAffinity(before.spec(), spec);
+    PutBackResources(before.spec().containers(), spec->mutable_containers());
+    PutBackResources(before.spec().init_containers(), spec->mutable_init_containers());
   }
   return LooksSame(after, before);
 }

@@ -8,6 +8,7 @@
 #include "api/object.h"
 #include "api/resource.h"
 #include "api/validation/addresses.h"
+#include "api/validation/device_parts.h"
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
 #include "api/validation/pod_certificates.h"
@@ -83,7 +84,7 @@ std::span<const Rules> CoreRules() {
   static const Rules kRules[] = {
       MakeRules<corev1::Pod, CheckPod, CheckPodUpdate, CheckPodStatus>(CheckDns1123Subdomain),
       MakeRules<corev1::Service, CheckService, CheckServiceUpdate, CheckServiceStatus>(
-          CheckDns1035Label),
+          CheckDns1123Label),
       MakeRules<appsv1::Deployment, CheckDeployment, CheckDeploymentUpdate, CheckDeploymentStatus>(
           CheckDns1123Subdomain),
       MakeRules<appsv1::ReplicaSet, CheckReplicaSet, CheckReplicaSetUpdate, CheckReplicaSetStatus>(
@@ -165,6 +166,9 @@ std::span<const Rules> OtherRules() {
       MakeRules<storagev1::VolumeAttributesClass, CheckVolumeAttributesClass,
                 CheckVolumeAttributesClassUpdate>(CheckDns1123Subdomain),
       MakeRules<resourcev1::DeviceClass, CheckDeviceClass>(CheckDns1123Subdomain),
+      MakeRules<resourcev1::DeviceTaintRule, CheckDeviceTaintRule,
+                CheckAsNew<resourcev1::DeviceTaintRule, CheckDeviceTaintRule>,
+                CheckDeviceTaintRuleStatus>(CheckDns1123Subdomain),
       MakeRules<resourcev1::ResourceClaim, CheckResourceClaim, CheckResourceClaimUpdate,
                 CheckResourceClaimStatus>(CheckDns1123Subdomain),
       MakeRules<resourcev1::ResourceClaimTemplate, CheckResourceClaimTemplate,

@@ -7,11 +7,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/kubernetes_version.h"
 
 namespace skiff::apiserver {
 namespace {
 
-constexpr int kNewest = 35;  // What is asked of later versions is not known here.
+// What is asked of later versions is not known here.
+constexpr int kNewest = api::kKubernetesMinor;
 
 using NameList = std::vector<std::string>;
 using NameSet = std::set<std::string>;
@@ -298,6 +300,8 @@ Violation Sysctls(const PodView& pod) {
       {"net.ipv4.tcp_keepalive_probes", 29},
       {"net.ipv4.tcp_rmem", 32},
       {"net.ipv4.tcp_wmem", 32},
+      {"net.ipv4.tcp_slow_start_after_idle", 37},
+      {"net.ipv4.tcp_notsent_lowat", 37},
   };
   NameList bad;
   for (const corev1::Sysctl& sysctl : pod.spec.security_context().sysctls()) {

@@ -64,7 +64,7 @@ absl::StatusOr<uint16_t> PortOf(const corev1::Pod& pod, const ProxyName& asked) 
 absl::StatusOr<ProxyPlace> PlaceIn(const corev1::Pod& pod, uint16_t port, bool tls,
                                    client::NodeDirectory* nodes, Executor* loop) {
   const std::string& ip = pod.status().pod_ip();
-  if (!api::CheckIpLoosely(ip).empty() || !api::CheckEndpointIp(ip).empty()) {
+  if (!api::CheckEndpointIp(ip).empty()) {
     return api::BadRequest("address not allowed");
   }
   ProxyPlace out;

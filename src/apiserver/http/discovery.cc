@@ -11,6 +11,7 @@
 #include "api/api_services.h"
 #include "api/custom_kind.h"
 #include "api/json_value.h"
+#include "api/kubernetes_version.h"
 #include "api/resource.h"
 #include "base/architecture.h"
 
@@ -267,9 +268,11 @@ std::string Discovery::AggregatedJson(bool core, absl::string_view form) const {
 
 std::string VersionJson() {
   return absl::StrCat(
-      R"({"major":"1","minor":"35","emulationMajor":"1","emulationMinor":"35",)"
-      R"("minCompatibilityMajor":"1","minCompatibilityMinor":"34",)"
-      R"("gitVersion":"v1.35.0","gitCommit":"skiff",)"
+      R"({"major":"1","minor":")", api::kKubernetesMinor,
+      R"(","emulationMajor":"1","emulationMinor":")", api::kKubernetesMinor,
+      R"(","minCompatibilityMajor":"1","minCompatibilityMinor":")", api::kKubernetesMinor - 1,
+      R"(","gitVersion":")", api::kKubernetesVersion,
+      R"(","gitCommit":"skiff",)"
       R"("gitTreeState":"clean","buildDate":"2026-01-01T00:00:00Z","goVersion":"none",)"
       R"("compiler":"gcc","platform":"linux/)",
       kArchitecture, R"("})");

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "api/feature_gates.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -77,6 +78,9 @@ constexpr Group kGroups[] = {
     {"k8s.io.api.storage.v1",
 #include "apiserver/openapi/descriptions/storage.v1.inc"
     },
+    {"k8s.io.api.storagemigration.v1",
+#include "apiserver/openapi/descriptions/storagemigration.v1.inc"
+    },
     {"k8s.io.apiextensions_apiserver.pkg.apis.apiextensions.v1",
 #include "apiserver/openapi/descriptions/apiextensions.v1.inc"
     },
@@ -122,7 +126,10 @@ absl::string_view DescriptionOf(const google::protobuf::Descriptor& message) {
 
 absl::string_view DescriptionOf(const google::protobuf::FieldDescriptor& field) {
   if (field.json_name() == "metadata") return kMetadataDescription;
-  return Find(absl::StrCat(field.containing_type()->full_name(), ".", field.json_name()));
+  const absl::string_view text =
+      Find(absl::StrCat(field.containing_type()->full_name(), ".", field.json_name()));
+  if (!text.empty() || !api::IsDisabledField(field)) return text;
+  return "Needs a feature gate that is off by default. Skiff accepts it and does not store it.";
 }
 
 }  // namespace skiff::apiserver

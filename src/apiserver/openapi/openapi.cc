@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "api/json_value.h"
+#include "api/kubernetes_version.h"
 #include "api/resource.h"
 #include "api/schema.h"
 #include "api/types.h"
@@ -412,9 +413,9 @@ OpenApi::Text OpenApi::Swagger() {
     }
   }
   v2_ = std::make_shared<const std::string>(absl::StrCat(
-      R"({"swagger":"2.0","info":{"title":"Kubernetes","version":"v1.35.0"},"paths":{)",
-      absl::StrJoin(paths, ","), "},\"definitions\":", schemas.Json(), ",\"securityDefinitions\":{",
-      kBearerToken, "},\"security\":[{\"BearerToken\":[]}]}"));
+      R"({"swagger":"2.0","info":{"title":"Kubernetes","version":")", api::kKubernetesVersion,
+      R"("},"paths":{)", absl::StrJoin(paths, ","), "},\"definitions\":", schemas.Json(),
+      ",\"securityDefinitions\":{", kBearerToken, "},\"security\":[{\"BearerToken\":[]}]}"));
   return v2_;
 }
 
@@ -429,9 +430,9 @@ OpenApi::Text OpenApi::JsonOf(Part* part) {
     AddCustom(*version, /*v3=*/true, &schemas, &paths);
   }
   part->json = std::make_shared<const std::string>(absl::StrCat(
-      R"({"openapi":"3.0.0","info":{"title":"Kubernetes","version":"v1.35.0"},"paths":{)",
-      absl::StrJoin(paths, ","), "},\"components\":{\"schemas\":", schemas.Json(),
-      ",\"securitySchemes\":{", kBearerToken, "}}}"));
+      R"({"openapi":"3.0.0","info":{"title":"Kubernetes","version":")", api::kKubernetesVersion,
+      R"("},"paths":{)", absl::StrJoin(paths, ","), "},\"components\":{\"schemas\":",
+      schemas.Json(), ",\"securitySchemes\":{", kBearerToken, "}}}"));
   return part->json;
 }
 

@@ -154,6 +154,10 @@ absl::Status Planner::RequestToken(client::Write&& write) {
   *meta->mutable_creation_timestamp() = api::MakeTime(env_.now);
   request->clear_status();
   SKIFF_RETURN_IF_ERROR(CheckSeconds(spec->expiration_seconds()));
+  if (!spec->attestations().empty()) {
+    return api::BadRequest(
+        "spec.attestations: tokens that are bound to webhooks are not supported");
+  }
   SKIFF_RETURN_IF_ERROR(CheckPart(write, *account, *request));
 
   TokenClaims claims;

@@ -3,48 +3,22 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
-#include "api/field_lookup.h"
+#include "api/time.h"
 #include "apiserver/rest/strategy.h"
 #include "k8s.io/api/resource/v1/generated.pb.h"
 
 namespace skiff::apiserver {
 namespace {
 
-using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
 constexpr char kAdminLabel[] = "resource.kubernetes.io/admin-access";
 
-// Whether fields behind that gate of Kubernetes are served: the ones that v1.35 has switched on.
-bool IsOn(const std::string& gate) {
-  return gate.empty() || gate == "DRAAdminAccess" || gate == "DRAPrioritizedList" ||
-         gate == "DRAResourceClaimDeviceStatus";
-}
-
-// Takes out what stands behind a gate that is off, at any depth but in maps.
-void DropGated(Message* message) {
-  const auto* reflection = message->GetReflection();
-  std::vector<const FieldDescriptor*> given;
-  reflection->ListFields(*message, &given);
-  for (const FieldDescriptor* field : given) {
-    if (!IsOn(api::FactsOf(field).feature_gate())) {
-      reflection->ClearField(message, field);
-    } else if (field->cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE || field->is_map()) {
-      continue;
-    } else if (field->is_repeated()) {
-      for (int i = 0; i < reflection->FieldSize(*message, field); ++i) {
-        DropGated(reflection->MutableRepeatedMessage(message, field, i));
-      }
-    } else {
-      DropGated(reflection->MutableMessage(message, field));
-    }
-  }
-}
-
 // A device as the results of an allocation and the reports of drivers name it.
 template <typename D>
 std::string DeviceOf(const D& device) {
-  return absl::StrCat(device.driver(), "/", device.pool(), "/", device.device());
+  return absl::StrCat(device.driver(), "/", device.pool(), "/", device.device(), "/",
+                      device.share_id());
 }
 
 std::set<std::string> Allocated(const resourcev1::ResourceClaim& claim) {
@@ -65,19 +39,9 @@ int AdminRequest(const resourcev1::DeviceClaim& claim) {
 
 }  // namespace
 
-void PrepareDeviceClass(const Env&, const resourcev1::DeviceClass*, resourcev1::DeviceClass* now) {
-  DropGated(now->mutable_spec());
-}
-
-void PrepareResourceClaim(const Env&, const resourcev1::ResourceClaim*,
-                          resourcev1::ResourceClaim* now) {
-  DropGated(now->mutable_spec());
-}
-
 // What a driver reported of a device goes when the device does.
 void PrepareResourceClaimStatus(const Env&, const resourcev1::ResourceClaim& old,
                                 resourcev1::ResourceClaim* now) {
-  DropGated(now->mutable_status());
   const std::set<std::string> before = Allocated(old);
   const std::set<std::string> after = Allocated(*now);
   auto* devices = now->mutable_status()->mutable_devices();
@@ -89,17 +53,22 @@ void PrepareResourceClaimStatus(const Env&, const resourcev1::ResourceClaim& old
   }
 }
 
-void PrepareResourceClaimTemplate(const Env&, const resourcev1::ResourceClaimTemplate*,
-                                  resourcev1::ResourceClaimTemplate* now) {
-  DropGated(now->mutable_spec()->mutable_spec());
+void PrepareResourceSlice(const Env& env, const resourcev1::ResourceSlice*,
+                          resourcev1::ResourceSlice* now) {
+  for (resourcev1::Device& device : *now->mutable_spec()->mutable_devices()) {
+    for (resourcev1::DeviceTaint& taint : *device.mutable_taints()) {
+      if (!taint.has_time_added()) *taint.mutable_time_added() = api::MakeTime(env.now);
+    }
+  }
 }
 
-void PrepareResourceSlice(const Env&, const resourcev1::ResourceSlice*,
-                          resourcev1::ResourceSlice* now) {
-  DropGated(now->mutable_spec());
-  for (resourcev1::Device& device : *now->mutable_spec()->mutable_devices()) {
-    for (auto& [name, capacity] : *device.mutable_capacity()) DropGated(&capacity);
-  }
+// Tolerations count from timeAdded, so a new effect gets a new time unless the client gives one.
+void PrepareDeviceTaintRule(const Env& env, const resourcev1::DeviceTaintRule* old,
+                            resourcev1::DeviceTaintRule* now) {
+  resourcev1::DeviceTaint* taint = now->mutable_spec()->mutable_taint();
+  const bool stale = old != nullptr && old->spec().taint().effect() != taint->effect() &&
+                     old->spec().taint().time_added().seconds() == taint->time_added().seconds();
+  if (stale || !taint->has_time_added()) *taint->mutable_time_added() = api::MakeTime(env.now);
 }
 
 absl::Status CheckAdminAccess(const Env& env, const Message& object) {

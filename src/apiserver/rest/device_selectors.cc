@@ -18,6 +18,7 @@ const cel::Type& DeviceType() {
   };
   static const auto* const type = new Type(Type::Object(
       "kubernetes.DRADevice", {{"driver", Type(Kind::kString)},
+                               {"allowMultipleAllocations", Type(Kind::kBool)},
                                {"attributes", by_domain(Type())},
                                {"capacity", by_domain(Type::Opaque("kubernetes.Quantity"))}}));
   return *type;

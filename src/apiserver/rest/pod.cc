@@ -97,6 +97,40 @@ void SettleLabelKeys(corev1::Pod* pod) {
   }
 }
 
+bool EveryContainerLimits(const corev1::PodSpec& spec, const std::string& resource) {
+  const auto limits = [&](const corev1::Container& container) {
+    return container.resources().limits().contains(resource);
+  };
+  return std::all_of(spec.containers().begin(), spec.containers().end(), limits) &&
+         std::all_of(spec.init_containers().begin(), spec.init_containers().end(), limits);
+}
+
+bool HasPodLevelResources(const corev1::PodSpec& spec) {
+  return !spec.resources().requests().empty() || !spec.resources().limits().empty();
+}
+
+// Completes pod-level resources from the containers, which admission may have changed. This is no
+// part of defaulting, because it must not change the pods that are stored.
+void CompletePodLevelResources(corev1::PodSpec* spec) {
+  if (!HasPodLevelResources(*spec)) return;
+  corev1::PodSpec containers;
+  *containers.mutable_containers() = spec->containers();
+  *containers.mutable_init_containers() = spec->init_containers();
+  api::ResourceAmounts requests = api::PodRequests(containers);
+  api::ResourceAmounts limits = api::PodLimits(containers);
+  auto& pod_requests = *spec->mutable_resources()->mutable_requests();
+  auto& pod_limits = *spec->mutable_resources()->mutable_limits();
+  for (const char* name : {"cpu", "memory"}) {
+    if (!pod_requests.contains(name)) {
+      if (!requests.contains(name)) continue;
+      pod_requests[name] = requests[name].ToProto();
+    }
+    if (pod_limits.contains(name) || !EveryContainerLimits(containers, name)) continue;
+    const auto request = api::Quantity::FromProto(pod_requests[name]).value_or(api::Quantity());
+    pod_limits[name] = std::max(limits[name], request).ToProto();
+  }
+}
+
 }  // namespace
 
 void PreparePodCreate(const Env& env, corev1::Pod* pod) {
@@ -107,6 +141,7 @@ void PreparePodCreate(const Env& env, corev1::Pod* pod) {
     }
   }
   SettleLabelKeys(pod);
+  CompletePodLevelResources(pod->mutable_spec());
   pod->mutable_status()->set_phase("Pending");
   if (pod->spec().scheduling_gates().empty()) return;
   api::SetCondition("PodScheduled", "False", "SchedulingGated",
@@ -132,7 +167,7 @@ std::string QosClassOf(const corev1::PodSpec& spec) {
       guaranteed &= limit.Sign() > 0 && request == limit;
     }
   };
-  if (spec.has_resources()) {
+  if (HasPodLevelResources(spec)) {
     look(spec.resources());
   } else {
     for (const corev1::Container& container : spec.init_containers()) look(container.resources());
@@ -147,14 +182,13 @@ void PreparePodStatus(const corev1::Pod& old, corev1::Pod* pod) {
   api::KeepIsolationAnnotations(old.metadata(), pod->mutable_metadata());
   const corev1::PodStatus& before = old.status();
   corev1::PodStatus* status = pod->mutable_status();
-  // v1.35 takes these only where somebody has switched them on.
-  status->clear_resources();
-  status->clear_allocated_resources();
-  status->clear_extended_resource_claim_status();
-  for (auto* statuses :
-       {status->mutable_container_statuses(), status->mutable_init_container_statuses(),
-        status->mutable_ephemeral_container_statuses()}) {
-    for (corev1::ContainerStatus& one : *statuses) one.clear_allocated_resources_status();
+  // The control plane writes these two, and a node must not remove them.
+  if (!status->has_extended_resource_claim_status() &&
+      before.has_extended_resource_claim_status()) {
+    *status->mutable_extended_resource_claim_status() = before.extended_resource_claim_status();
+  }
+  if (status->resource_claim_statuses().empty()) {
+    *status->mutable_resource_claim_statuses() = before.resource_claim_statuses();
   }
   if (status->qos_class().empty() && !before.qos_class().empty()) {
     status->set_qos_class(before.qos_class());

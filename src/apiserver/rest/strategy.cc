@@ -20,6 +20,7 @@
 #include "base/status.h"
 #include "client/job_queue.h"
 #include "k8s.io/api/admissionregistration/v1/generated.pb.h"
+#include "k8s.io/api/autoscaling/v2/generated.pb.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 #include "k8s.io/api/events/v1/generated.pb.h"
@@ -97,6 +98,7 @@ const Counted* FindCounted(const Message& message) {
       {appsv1::Deployment::descriptor(), "spec"},
       {appsv1::ReplicaSet::descriptor(), "spec"},
       {appsv1::StatefulSet::descriptor(), "spec"},
+      {autoscalingv2::HorizontalPodAutoscaler::descriptor(), "spec"},
       {batchv1::CronJob::descriptor(), "spec"},
       {batchv1::Job::descriptor(), "spec"},
       {discoveryv1::EndpointSlice::descriptor(), ""},
@@ -107,6 +109,7 @@ const Counted* FindCounted(const Message& message) {
       {networkingv1::NetworkPolicy::descriptor(), "spec"},
       {policyv1::PodDisruptionBudget::descriptor(), "spec"},
       {resourcev1::DeviceClass::descriptor(), "spec"},
+      {resourcev1::DeviceTaintRule::descriptor(), "spec"},
       {resourcev1::ResourceSlice::descriptor(), "spec"},
       {schedulingv1::PriorityClass::descriptor(), nullptr},
       {storagev1::CSIDriver::descriptor(), "spec", false},
@@ -151,11 +154,9 @@ void PrepareServiceAccount(const Env&, const corev1::ServiceAccount*, corev1::Se
   }
 }
 
-// What v1.35 takes only where somebody has switched it on.
-void PrepareLease(const Env&, const coordinationv1::Lease*, coordinationv1::Lease* now) {
-  now->mutable_spec()->clear_strategy();
-  now->mutable_spec()->clear_preferred_holder();
-}
+// For a kind that prepares only its status.
+template <typename T>
+void PrepareNothing(const Env&, const T*, T*) {}
 
 // Of kubelets that took their configuration from the API.
 void PrepareNode(const Env&, const corev1::Node*, corev1::Node* now) {
@@ -176,7 +177,6 @@ const Preparation* FindPreparation(const Message& message) {
       MakePreparation<batchv1::Job, PrepareJob>(),
       MakePreparation<certificatesv1::CertificateSigningRequest, PrepareCertificateRequest,
                       PrepareCertificateRequestStatus>(),
-      MakePreparation<coordinationv1::Lease, PrepareLease>(),
       MakePreparation<corev1::Node, PrepareNode, PrepareNodeStatus>(),
       MakePreparation<corev1::PersistentVolume, PreparePersistentVolume,
                       PreparePersistentVolumeStatus>(),
@@ -184,10 +184,9 @@ const Preparation* FindPreparation(const Message& message) {
       MakePreparation<corev1::Secret, PrepareSecret>(),
       MakePreparation<corev1::ServiceAccount, PrepareServiceAccount>(),
       MakePreparation<discoveryv1::EndpointSlice, PrepareEndpointSlice>(),
-      MakePreparation<resourcev1::DeviceClass, PrepareDeviceClass>(),
-      MakePreparation<resourcev1::ResourceClaim, PrepareResourceClaim,
+      MakePreparation<resourcev1::DeviceTaintRule, PrepareDeviceTaintRule>(),
+      MakePreparation<resourcev1::ResourceClaim, PrepareNothing<resourcev1::ResourceClaim>,
                       PrepareResourceClaimStatus>(),
-      MakePreparation<resourcev1::ResourceClaimTemplate, PrepareResourceClaimTemplate>(),
       MakePreparation<resourcev1::ResourceSlice, PrepareResourceSlice>(),
   };
   const auto* kind = message.GetDescriptor();
@@ -405,6 +404,7 @@ bool KeepsMetaOnStatus(const Message& object) {
       flowcontrolv1::FlowSchema::descriptor(),
       flowcontrolv1::PriorityLevelConfiguration::descriptor(),
       networkingv1::ServiceCIDR::descriptor(),
+      resourcev1::DeviceTaintRule::descriptor(),
       resourcev1::ResourceClaim::descriptor(),
       storagemigrationv1::StorageVersionMigration::descriptor(),
       storagev1::VolumeAttachment::descriptor(),

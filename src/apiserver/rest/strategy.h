@@ -144,14 +144,10 @@ void PrepareVolumeClaim(const Env& env, const corev1::PersistentVolumeClaim* old
                         corev1::PersistentVolumeClaim* now);
 void PrepareEndpointSlice(const Env& env, const discoveryv1::EndpointSlice* old,
                           discoveryv1::EndpointSlice* now);
-void PrepareDeviceClass(const Env& env, const resourcev1::DeviceClass* old,
-                        resourcev1::DeviceClass* now);
-void PrepareResourceClaim(const Env& env, const resourcev1::ResourceClaim* old,
-                          resourcev1::ResourceClaim* now);
+void PrepareDeviceTaintRule(const Env& env, const resourcev1::DeviceTaintRule* old,
+                            resourcev1::DeviceTaintRule* now);
 void PrepareResourceClaimStatus(const Env& env, const resourcev1::ResourceClaim& old,
                                 resourcev1::ResourceClaim* now);
-void PrepareResourceClaimTemplate(const Env& env, const resourcev1::ResourceClaimTemplate* old,
-                                  resourcev1::ResourceClaimTemplate* now);
 void PrepareResourceSlice(const Env& env, const resourcev1::ResourceSlice* old,
                           resourcev1::ResourceSlice* now);
 // device_selectors.cc

@@ -1,10 +1,14 @@
 R"~(
+ApplyConfiguration  A mutation that is merged into the object, as by server-side apply.
+  expression  CEL expression that builds the fields to set, such as Object{spec: Object.spec{replicas: 3}}.
 AuditAnnotation  A note that a policy adds to the audit log.
   key  Name of the note, up to 63 characters. The log shows it after the name of the policy and a slash.
   valueExpression  CEL expression that yields the text. Nothing is logged if it yields null or an empty string.
 ExpressionWarning  A probable mistake in one CEL expression of a policy.
   fieldRef  Where the expression is, such as spec.validations[0].expression.
   warning  What is wrong with it, and for which types.
+JSONPatch  A mutation in the form of a JSON patch.
+  expression  CEL expression that gives a list of operations, such as [JSONPatch{op: "add", path: "/spec/replicas", value: 3}].
 MatchCondition  A CEL expression that decides whether a request is looked at.
   name  Name of the condition in logs. No two conditions of the list may share one.
   expression  CEL expression that yields true or false. It sees object, oldObject, request and authorizer, in policies also params.
@@ -14,6 +18,26 @@ MatchResources  Which requests a policy or a binding applies to. All criteria mu
   resourceRules  Resources and operations that are covered; one fitting rule is enough. A policy needs at least one, a binding none.
   excludeResourceRules  Resources and operations that are left out, even if resourceRules names them.
   matchPolicy  Equivalent (if left out) also catches requests that reach the same resource through another group or version. Exact does not.
+MutatingAdmissionPolicy  Changes objects with CEL expressions before they are validated. It has no effect without a binding.
+  spec  The requests that the policy matches, and its mutations.
+MutatingAdmissionPolicyBinding  Puts a MutatingAdmissionPolicy into effect, optionally with parameters and for fewer requests.
+  spec  The policy, its parameters and the requests.
+MutatingAdmissionPolicyBindingList  A list of MutatingAdmissionPolicyBindings.
+  items  The MutatingAdmissionPolicyBindings.
+MutatingAdmissionPolicyBindingSpec  The policy that a binding applies, with its parameters and requests.
+  policyName  Name of the MutatingAdmissionPolicy.
+  paramRef  The objects that expressions see as params. The policy runs once for each.
+  matchResources  Narrows the requests that the policy matches.
+MutatingAdmissionPolicyList  A list of MutatingAdmissionPolicies.
+  items  The MutatingAdmissionPolicies.
+MutatingAdmissionPolicySpec  The requests that a policy matches, and its mutations.
+  paramKind  The kind of the parameter objects, if the policy has any.
+  matchConstraints  The resources and operations that the policy applies to. Required.
+  variables  Named expressions, which later ones use as variables.NAME.
+  mutations  The changes, applied in order. At least one is required.
+  failurePolicy  Whether an error in the policy rejects the request (Fail, the default) or is ignored (Ignore).
+  matchConditions  CEL expressions that must all be true for the policy to apply. At most 64.
+  reinvocationPolicy  IfNeeded runs the policy once more if a later plugin changes the object; Never does not. Required.
 MutatingWebhook  A server that may change or reject objects before they are stored.
   name  Unique name with at least two dots, such as defaults.example.com.
   clientConfig  How the API server reaches the webhook.
@@ -31,6 +55,10 @@ MutatingWebhookConfiguration  Registers webhooks that may change objects before 
   webhooks  The webhooks.
 MutatingWebhookConfigurationList  A list of MutatingWebhookConfigurations.
   items  The MutatingWebhookConfigurations.
+Mutation  One change that a policy makes.
+  patchType  ApplyConfiguration or JSONPatch.
+  applyConfiguration  The change, if patchType is ApplyConfiguration.
+  jsonPatch  The change, if patchType is JSONPatch.
 NamedRuleWithOperations  Operations on resources, if wanted only on objects of certain names.
   resourceNames  Names of the objects that are meant. All if left out.
 ParamKind  The kind of object that holds the settings of a policy.

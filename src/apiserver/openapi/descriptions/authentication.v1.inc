@@ -16,6 +16,7 @@ TokenRequestSpec  What a token is for, and how long.
   audiences  Who shall accept the token. The API server if the list is empty.
   expirationSeconds  How many seconds the token shall be valid, at least 600. 3600 if left out. The server may shorten it.
   boundObjectRef  An object with whose deletion the token ends. If left out, it depends on the service account alone.
+  attestations  Claims for a token that is bound to a webhook configuration. Skiff does not issue such tokens.
 TokenRequestStatus  The token that was issued.
   token  The token. Keep it secret: whoever has it can act as the service account.
   expirationTimestamp  When the token expires.

@@ -38,6 +38,7 @@ HorizontalPodAutoscalerCondition  One aspect of an autoscaler's state.
   lastTransitionTime  When status last changed.
   reason  Why status is what it is, as one word that programs can test.
   message  Explanation for people.
+  observedGeneration  The metadata.generation for which the condition was set.
 HorizontalPodAutoscalerList  A list of HorizontalPodAutoscalers.
   items  The HorizontalPodAutoscalers in the list.
 HorizontalPodAutoscalerSpec  What to scale, by which metrics, and within which limits.

@@ -23,5 +23,34 @@ CertificateSigningRequestSpec  What a certificate is for.
 CertificateSigningRequestStatus  What became of a request.
   conditions  The decision. While there is none, the request waits; kubectl certificate approve or deny makes one.
   certificate  The certificate in PEM, encoded once more in base64. Empty until it is issued.
+ClusterTrustBundle  A set of root certificates that every service account may read, and that pods mount through a projected volume.
+  spec  The certificates and their signer.
+ClusterTrustBundleList  A list of ClusterTrustBundles.
+  items  The ClusterTrustBundles.
+ClusterTrustBundleSpec  The certificates of a trust bundle and their signer.
+  signerName  The signer that the certificates belong to, if any. The bundle's name must then start with the signer name, with colons for slashes, and a colon. Cannot be changed.
+  trustBundle  CA certificates in PEM, without duplicates.
 ExtraValue  A list of strings that belong to a user.
+PodCertificateRequest  A node's request for a certificate for one of its pods. A podCertificate projection causes it, and a signer answers it.
+  spec  The pod, its key and the signer. Cannot be changed.
+  status  The certificate, or why there is none.
+PodCertificateRequestList  A list of PodCertificateRequests.
+  items  The PodCertificateRequests.
+PodCertificateRequestSpec  The pod, the key and the signer of a certificate request.
+  signerName  The signer that is asked.
+  podName  Name of the pod.
+  podUID  UID of the pod.
+  serviceAccountName  Name of the pod's service account.
+  serviceAccountUID  UID of the pod's service account.
+  nodeName  Name of the pod's node.
+  nodeUID  UID of the pod's node.
+  maxExpirationSeconds  The longest lifetime that the certificate may have, from one hour to 91 days. Defaults to 24 hours.
+  stubPKCS10Request  A PKCS#10 request in DER, which carries the public key and proves possession of the private key.
+  unverifiedUserAnnotations  The userAnnotations of the projection. The pod's author chose them, so the signer must check them.
+PodCertificateRequestStatus  A signer's answer. It cannot be changed once it is given.
+  conditions  One of Issued, Denied and Failed.
+  certificateChain  The certificate in PEM, followed by any intermediate certificates.
+  notBefore  The start of the certificate's validity.
+  beginRefreshAt  When the node should ask for a new certificate.
+  notAfter  The end of the certificate's validity.
 )~"

@@ -80,7 +80,7 @@ CinderVolumeSource  A disk of OpenStack Cinder, mounted by the Cinder CSI driver
   secretRef  Secret with the access to OpenStack. Without effect today: the CSI driver has its own.
 ClientIPConfig  How long a service keeps sending a client to the same pod.
   timeoutSeconds  Seconds without traffic after which a client may get another pod, 1 to 86400 (a day). 10800, three hours, if left out.
-ClusterTrustBundleProjection  Writes CA certificates from ClusterTrustBundles into a file of the volume. Beta, and off unless the cluster turns it on.
+ClusterTrustBundleProjection  Writes CA certificates from ClusterTrustBundles into a file of the volume.
   name  The one ClusterTrustBundle to take. Give either this or signerName.
   signerName  Takes the bundles of this signer, merged and without duplicates. Narrow them with labelSelector.
   labelSelector  Which of the signer's bundles to take, by label. None if left out, all if {}. Only together with signerName.
@@ -162,7 +162,7 @@ ContainerResizePolicy  What a new CPU or memory value for a running pod does to 
   resourceName  The resource meant. Only cpu and memory are accepted, each once.
   restartPolicy  Whether the container restarts to take the new value. Must be NotRequired if the pod's restartPolicy is Never.
 ContainerRestartRule  Exit codes of a container and what happens upon them.
-  action  What to do if the rule fits. RestartAllContainers, which restarts the whole pod in place, is alpha and off by default.
+  action  What to do if the rule fits. RestartAllContainers restarts the whole pod in place.
   exitCodes  The exit codes for which the rule fits. Always needed.
 ContainerRestartRuleOnExitCodes  A set of exit codes, or all but these.
   operator  Whether the exit code has to be among the values (In) or must not be (NotIn).
@@ -198,7 +198,7 @@ ContainerStatus  How a container of a pod is doing.
   resources  Requests and limits in force for the running container. They lag behind the spec while a resize is under way.
   volumeMounts  The volumes mounted in the container, and how.
   user  User and groups with which the container's first process started.
-  allocatedResourcesStatus  Health of devices given to the container. Alpha, and off by default.
+  allocatedResourcesStatus  Health of devices given to the container.
   stopSignal  Signal that asks the container to stop. Alpha, and off by default.
 ContainerUser  User and groups with which a container's first process started.
   linux  IDs of the user and the groups on a Linux node. The process may have changed them since.
@@ -392,7 +392,7 @@ ISCSIVolumeSource  A disk reached over iSCSI. The node needs the iSCSI tools.
   chapAuthSession  Logs in with CHAP when connecting to the target. Needs secretRef. False if left out.
   secretRef  Secret in the pod's namespace with the CHAP users and passwords. Needed if either CHAP setting is true.
   initiatorName  Name by which the node presents itself to the target, starting with iqn, eui or naa. The node's own if left out.
-ImageVolumeSource  A read-only volume with the files of a container image or another OCI artifact. Beta, and on since v1.35.
+ImageVolumeSource  A read-only volume with the files of a container image or another OCI artifact.
   reference  Image or artifact to mount, such as quay.io/example/model:v1. A pod needs one.
   pullPolicy  When the node fetches the image. If left out, Always for the tag latest or a reference without tag and digest, else IfNotPresent.
 KeyToPath  Which key of a ConfigMap, Secret or the like becomes which file of the volume.
@@ -529,7 +529,7 @@ NodeStatus  What a node reports about itself.
   config  No longer filled in: Kubernetes has dropped the feature behind it.
   runtimeHandlers  Ways in which the node can run containers, with what each is able to do.
   features  What the node's container runtime is able to do.
-  declaredFeatures  Newer Kubernetes features that the node supports. Only with the feature gate NodeDeclaredFeatures, which is off by default.
+  declaredFeatures  Newer Kubernetes features that the node supports.
 NodeSwapStatus  The node's swap space.
   capacity  Size of the swap space in bytes.
 NodeSystemInfo  Versions of a node's software, and ids of the machine.
@@ -544,6 +544,7 @@ NodeSystemInfo  Versions of a node's software, and ids of the machine.
   operatingSystem  Either linux or windows.
   architecture  Type of processor, such as amd64 or arm64.
   swap  The node's swap space.
+  runningInUserNamespace  Whether the node runs in a user namespace, without root on its host.
 ObjectFieldSelector  Takes a value from the pod's own description.
   apiVersion  API version in which fieldPath is written. v1 if left out.
   fieldPath  Which field, such as metadata.name, metadata.labels['app'] or, for environment variables only, status.podIP and spec.nodeName.
@@ -659,7 +660,7 @@ PodAttachOptions  Options for connecting to a container's running main process. 
   stderr  Returns what the process prints as errors. With tty it comes with stdout instead.
   tty  Treats the connection as a terminal. The container must have been started with tty too.
   container  Which container to connect to. May be left out if the pod has only one.
-PodCertificateProjection  Gives the pod a key and a certificate as files, and renews them. Needs the feature gate PodCertificateRequest, which is off by default. Name at least one file.
+PodCertificateProjection  Gives the pod a key and a certificate as files, and renews them. Name at least one file.
   signerName  Who is to sign the certificate, such as example.com/my-signer.
   keyType  Type of the key: ED25519, ECDSAP256, ECDSAP384, ECDSAP521, RSA3072 or RSA4096.
   maxExpirationSeconds  Longest life of the certificate in seconds: from 3600 to 7862400 (91 days), for signers of kubernetes.io to 86400. 86400 (a day) if left out.
@@ -689,7 +690,7 @@ PodExecOptions  Options for running a command in a container. Ask for at least o
   tty  Runs the command in a terminal, as an interactive shell needs it. False if left out.
   container  Which container to run the command in. May be left out if the pod has only one.
   command  The program and its arguments, one entry each. No shell is involved: for pipes or variables call sh -c.
-PodExtendedResourceClaimStatus  The ResourceClaim created for devices that a pod asks for as plain resources. Needs the feature gate DRAExtendedResource, which is off by default.
+PodExtendedResourceClaimStatus  The ResourceClaim created for devices that a pod asks for as plain resources.
   requestMappings  Which request of the claim serves which container and resource.
   resourceClaimName  Name of the claim, in the pod's namespace.
 PodIP  An IP address of a pod.
@@ -737,7 +738,7 @@ PodSecurityContext  Users, groups and protection for all containers of a pod. Wh
   fsGroupChangePolicy  When to adapt the owners in a volume to fsGroup. OnRootMismatch skips it if the top folder is right already, which saves time with many files. Always if left out.
   seccompProfile  Which system calls the containers may make. Left out, there is usually no restriction; RuntimeDefault is a good choice.
   appArmorProfile  AppArmor profile of the containers, on nodes that have AppArmor. Left out, the runtime decides.
-  seLinuxChangePolicy  How volumes get the pod's SELinux label: file by file, or at once when mounted. MountOption needs the feature gate SELinuxMount, which is off by default.
+  seLinuxChangePolicy  How volumes get the pod's SELinux label: file by file, or at once when mounted.
 PodSignature  Describes pods that had better avoid a node. The scheduler no longer heeds it.
   podController  The controller whose pods are meant.
 PodSpec  What a pod runs, and where it may run.
@@ -782,7 +783,7 @@ PodSpec  What a pod runs, and where it may run.
   resourceClaims  Claims for devices, such as GPUs. Containers must name them under resources.claims to use them.
   resources  CPU, memory and huge pages for all containers together, which share them. Requests must cover the sum of the containers' own. Not for Windows.
   hostnameOverride  Host name inside the pod, at most 64 characters, in place of hostname and subdomain. DNS does not know it. Not together with hostNetwork or setHostnameAsFQDN.
-  workloadRef  The Workload whose pods are to be scheduled as a group. Needs the feature gate GenericWorkload, which is off by default.
+  workloadRef  Removed from Kubernetes in v1.36. Skiff accepts it and does not store it.
 PodStatus  How a pod is doing. It may lag behind, above all if its node cannot be reached.
   observedGeneration  Generation of the pod's spec that this status takes into account.
   phase  Where the pod is in its life. Running does not mean ready: see conditions.
@@ -802,8 +803,8 @@ PodStatus  How a pod is doing. It may lag behind, above all if its node cannot b
   resize  Outdated: see the conditions PodResizePending and PodResizeInProgress.
   resourceClaimStatuses  Names of the ResourceClaims that were created from templates for this pod.
   extendedResourceClaimStatus  The ResourceClaim created for devices that the containers ask for as plain resources.
-  allocatedResources  What the node has set aside for the whole pod. Needs the feature gate InPlacePodLevelResourcesVerticalScaling, which is off by default.
-  resources  Requests and limits in force for the whole pod. Needs the feature gate InPlacePodLevelResourcesVerticalScaling, which is off by default.
+  allocatedResources  What the node has set aside for the whole pod.
+  resources  Requests and limits in force for the whole pod.
 PodStatusResult  The status of one pod, wrapped as an object of its own. Nodes use it internally.
   status  How the pod is doing, as its node last saw it.
 PodTemplate  A stored pattern for pods. It starts nothing by itself.
@@ -906,6 +907,7 @@ ResourceFieldSelector  Passes a container's resource request or limit on as a va
 ResourceHealth  Health of one device that a pod uses.
   resourceID  ID of the device, unique on its node.
   health  State of the device. Unknown: nobody reports on it at the moment.
+  message  Details of the health, from the driver. At most 1024 bytes.
 ResourceQuota  Caps what all objects of a namespace may use together, such as CPU, memory, storage or number of pods.
   spec  The caps, and which objects count towards them.
   status  The caps in force, and how much of each is used up.
@@ -922,7 +924,7 @@ ResourceRequirements  How much CPU, memory and other resources are set aside, an
   limits  Most that may be used, such as cpu: 500m or memory: 256Mi. Beyond its CPU limit a container is slowed down, beyond its memory limit it is killed.
   requests  What the scheduler sets aside on the node, such as cpu: 100m or memory: 128Mi. The limit if left out; it cannot be higher than the limit.
   claims  Entries of the pod's resourceClaims whose devices the container uses. Only for containers, and fixed once the pod exists.
-ResourceStatus  Health of the devices a container got for one resource. Alpha, off by default.
+ResourceStatus  Health of the devices a container got for one resource.
   name  The resource: its name as in the container's limits, or claim:CLAIM/REQUEST for claimed devices.
   resources  Health of each device.
 SELinuxOptions  The SELinux label processes run with. It matters only on nodes that use SELinux.
@@ -1121,6 +1123,7 @@ VolumeMountStatus  How a volume is mounted in a running container.
   mountPath  Where the volume appears in the container.
   readOnly  Whether the container is kept from writing to the volume.
   recursiveReadOnly  Whether that also holds for mounts below this one.
+  volumeStatus  Status that depends on the type of the volume.
 VolumeNodeAffinity  Tells from which nodes a volume can be reached.
   required  Labels a node must have to reach the volume. Pods that use it run only on such nodes.
 VolumeProjection  One source of files for a projected volume. Set exactly one field.
@@ -1128,8 +1131,8 @@ VolumeProjection  One source of files for a projected volume. Set exactly one fi
   downwardAPI  Files with facts about the pod, such as its labels or limits.
   configMap  Files with the values of a ConfigMap.
   serviceAccountToken  A file with a token of the pod's service account.
-  clusterTrustBundle  A file with CA certificates from ClusterTrustBundles. Beta, off by default.
-  podCertificate  Files with a private key and a certificate for the pod, renewed in time. The pod waits for them. Beta, off by default.
+  clusterTrustBundle  A file with CA certificates from ClusterTrustBundles.
+  podCertificate  Files with a private key and a certificate for the pod, renewed in time. The pod waits for them.
 VolumeResourceRequirements  How much storage a claim asks for.
   limits  Most storage the claim should get, such as storage: 20Gi. The search for a fitting volume only looks at requests.
   requests  Least storage the claim needs, such as storage: 10Gi. Can be raised later if the storage class allows it.
@@ -1164,6 +1167,7 @@ VolumeSource  Where a volume's content comes from. Set only one field.
   csi  A short-lived volume that a CSI driver makes for this pod. The driver must support such volumes.
   ephemeral  A new claim made for this pod and deleted with it. Offers what storage classes offer, without lasting data.
   image  The files of a container image or other OCI artifact, read-only.
+VolumeStatus  The status of a mounted volume that depends on its type.
 VsphereVirtualDiskVolumeSource  A vSphere disk. Deprecated: the CSI driver csi.vsphere.vmware.com does the work and must be installed.
   volumePath  Path of the disk's VMDK file, such as [datastore1] volumes/disk.vmdk.
   fsType  File system of the volume, such as ext4 or xfs. The node must support it; ext4 if left out.

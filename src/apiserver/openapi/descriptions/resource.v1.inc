@@ -10,7 +10,7 @@ AllocatedDeviceStatus  What a driver reports about a device that a claim has got
 AllocationResult  What a claim has got.
   devices  The devices, and the settings for them.
   nodeSelector  The nodes where the devices can be used. Any node if unset.
-  allocationTimestamp  When the devices were allocated, if that is known. Alpha, off by default.
+  allocationTimestamp  When the devices were allocated, if that is known.
 CELDeviceSelector  Selects devices by an expression in CEL.
   expression  Must yield true for a suitable device, such as device.attributes['gpu.example.com'].model == 'a100'. An unknown attribute is an error.
 CapacityRequestPolicy  Which amounts of a capacity may be requested from a shared device. Give validValues or validRange, not both.
@@ -32,15 +32,15 @@ Device  A device that a driver offers.
   name  Name of the device, unique in its pool: lowercase letters, digits and dashes.
   attributes  Properties by which claims can select the device, such as its model. Up to 32 together with capacity.
   capacity  Amounts that the device has, such as memory. Up to 32 together with attributes.
-  consumesCounters  What the device takes from shared stocks once it is allocated. Up to 2 sets. Alpha, off by default.
+  consumesCounters  What the device takes from shared stocks once it is allocated. Up to 2 sets.
   nodeName  The one node that has the device. Only if perDeviceNodeSelection is true in the slice.
   nodeSelector  The nodes that can use the device, in exactly one term. Only if perDeviceNodeSelection is true in the slice.
   allNodes  True if every node can use the device. Only if perDeviceNodeSelection is true in the slice.
-  taints  Up to 16 marks that keep away claims without a matching toleration. Alpha, off by default.
-  bindsToNode  If true, a claim with this device can only be used on the node it was allocated for. Alpha, off by default.
-  bindingConditions  Up to 4 conditions that must become True before a pod is bound to its node. Needs bindingFailureConditions too. Alpha, off by default.
-  bindingFailureConditions  Up to 4 conditions of which any that is True means that the device cannot be made ready. Alpha, off by default.
-  allowMultipleAllocations  If true, several requests can share the device, each taking part of its capacity. Alpha, off by default.
+  taints  Up to 16 marks that keep away claims without a matching toleration.
+  bindsToNode  If true, a claim with this device can only be used on the node it was allocated for.
+  bindingConditions  Up to 4 conditions that must become True before a pod is bound to its node. Needs bindingFailureConditions too.
+  bindingFailureConditions  Up to 4 conditions of which any that is True means that the device cannot be made ready.
+  allowMultipleAllocations  If true, several requests can share the device, each taking part of its capacity.
 DeviceAllocationConfiguration  Settings that a driver gets for allocated devices.
   source  Whether an administrator (class) or the user (claim) made the settings. Drivers may trust the former more.
   requests  The requests that the settings are for. All if empty.
@@ -69,13 +69,13 @@ DeviceClassList  A list of DeviceClasses.
 DeviceClassSpec  Which devices belong to a class, and their settings.
   selectors  Conditions that a device must all meet. Every device belongs to the class if left out.
   config  Settings that drivers get for devices of this class.
-  extendedResourceName  Lets pods ask for these devices under resources, like example.com/gpu: 1, without a claim. Alpha, off by default.
+  extendedResourceName  Lets pods ask for these devices under resources, like example.com/gpu: 1, without a claim.
 DeviceConfiguration  Settings for a driver.
   opaque  Settings in a format that only the driver knows. It must be given.
 DeviceConstraint  A condition on how the devices of a claim match one another. Give exactly one of the two attributes.
   requests  Names of the requests whose devices are compared. All of the claim if left out.
   matchAttribute  Attribute that must be the same on all the devices, with its domain, such as example.com/numaNode.
-  distinctAttribute  Attribute that must be different on each of the devices, with its domain. Alpha, off by default.
+  distinctAttribute  Attribute that must be different on each of the devices, with its domain.
 DeviceCounterConsumption  What a device takes from a shared stock.
   counterSet  Name of the CounterSet.
   counters  The amounts taken, by name of the counter. Up to 32 entries.
@@ -89,11 +89,11 @@ DeviceRequestAllocationResult  A device that was allocated for a request.
   pool  Name of the pool that the device belongs to.
   device  Name of the device in its pool.
   adminAccess  True if the device was allocated for administration, which leaves it free for others.
-  tolerations  The tolerations that the request had. Alpha, off by default.
-  bindingConditions  The bindingConditions that the device had at that time. Alpha, off by default.
-  bindingFailureConditions  The bindingFailureConditions that the device had at that time. Alpha, off by default.
-  shareID  Identifies this share of a device that several requests use. Alpha, off by default.
-  consumedCapacity  How much of a shared device this request takes, after rounding up. Alpha, off by default.
+  tolerations  The tolerations that the request had.
+  bindingConditions  The bindingConditions that the device had at that time.
+  bindingFailureConditions  The bindingFailureConditions that the device had at that time.
+  shareID  Identifies this share of a device that several requests use.
+  consumedCapacity  How much of a shared device this request takes, after rounding up.
 DeviceSelector  A condition that a device must meet.
   cel  The condition as an expression in CEL. It must be given.
 DeviceSubRequest  One of several alternatives in a request.
@@ -102,13 +102,27 @@ DeviceSubRequest  One of several alternatives in a request.
   selectors  Further conditions that each device must meet, up to 32.
   allocationMode  ExactCount (if left out) takes as many devices as count says. All takes every suitable one, and fails if any is in use.
   count  How many devices are wanted, 1 if left out. Not allowed with the mode All.
-  tolerations  Taints that the devices may have, up to 16. Alpha, off by default.
-  capacity  How much each device must have, such as memory. Alpha, off by default.
+  tolerations  Taints that the devices may have, up to 16.
+  capacity  How much each device must have, such as memory.
 DeviceTaint  A mark on a device that keeps away claims without a matching toleration.
   key  Name of the taint, in the form of a label key.
   value  Value of the taint, in the form of a label value. Empty if left out.
   effect  None only informs, NoSchedule keeps new pods away, and NoExecute also evicts pods that use the device.
   timeAdded  When the taint was set. The API server fills it in if left out.
+DeviceTaintRule  Applies a taint to the devices that it selects, as if their driver had published it.
+  spec  The devices and the taint.
+  status  The progress of evictions.
+DeviceTaintRuleList  A list of DeviceTaintRules.
+  items  The DeviceTaintRules.
+DeviceTaintRuleSpec  The devices that a rule selects, and their taint.
+  deviceSelector  The devices. Without a selector there are none; an empty one selects all.
+  taint  The taint.
+DeviceTaintRuleStatus  The progress of the evictions that a rule causes.
+  conditions  At most 8 conditions, such as EvictionInProgress.
+DeviceTaintSelector  Selects the devices that match all of the fields that are set.
+  driver  Name of the driver.
+  pool  Name of the pool.
+  device  Name of the device in its pool.
 DeviceToleration  Lets a request accept devices with certain taints.
   key  Key of the taint. Leave it out, with the operator Exists, to accept every taint.
   operator  Equal compares the value too, Exists only the key.
@@ -121,8 +135,8 @@ ExactDeviceRequest  A request for one or more devices of a class.
   allocationMode  ExactCount (if left out) takes as many devices as count says. All takes every suitable one, and fails if any is in use.
   count  How many devices are wanted, 1 if left out. Not allowed with the mode All.
   adminAccess  If true, also gets devices that are in use, to monitor them. Only in namespaces labelled resource.kubernetes.io/admin-access: true.
-  tolerations  Taints that the devices may have, up to 16. Alpha, off by default.
-  capacity  How much each device must have, such as memory. Alpha, off by default.
+  tolerations  Taints that the devices may have, up to 16.
+  capacity  How much each device must have, such as memory.
 NetworkDeviceData  What a driver reports about a network device.
   interfaceName  Name of the network interface, such as eth1.
   ips  Up to 16 addresses of the interface, each with the length of its prefix, such as 192.0.2.5/24.
@@ -167,6 +181,6 @@ ResourceSliceSpec  Devices of one pool. Just one of these must be set: allNodes,
   nodeSelector  The nodes that can use the devices, in exactly one term.
   allNodes  True if every node can use the devices. Leave it out rather than write false.
   devices  Up to 128 devices, or 64 if any has taints or consumesCounters. Not together with sharedCounters.
-  perDeviceNodeSelection  True if each device says itself which nodes can use it. Alpha, off by default.
-  sharedCounters  Up to 8 stocks that devices of the pool draw on. Not together with devices. Alpha, off by default.
+  perDeviceNodeSelection  True if each device says itself which nodes can use it.
+  sharedCounters  Up to 8 stocks that devices of the pool draw on. Not together with devices.
 )~"

@@ -14,8 +14,10 @@ CSIDriverSpec  What a storage driver can do and needs.
   seLinuxMount  If true, volumes can be mounted with an SELinux label, which saves relabelling every file. False if left out.
   nodeAllocatableUpdatePeriodSeconds  How often, in seconds, a node asks the driver anew how many volumes it can take. At least 10. Only once if left out.
   serviceAccountTokenInSecrets  If true, the driver gets tokens as secrets, not in the volume context, which may end up in logs. Only with tokenRequests.
+  preventPodSchedulingIfMissing  Whether pods with volumes of this driver stay off nodes that lack the driver. Defaults to false.
 CSINode  The storage drivers on a node. Its name is that of the node. The kubelet creates it.
   spec  The drivers.
+  status  The health of the node's storage, as its drivers report it.
 CSINodeDriver  A storage driver on a node.
   name  Name of the driver.
   nodeID  What the driver calls the node.
@@ -25,6 +27,7 @@ CSINodeList  A list of CSINodes.
   items  The CSINodes.
 CSINodeSpec  The storage drivers on a node.
   drivers  The drivers. Empty if there is none.
+CSINodeStatus  The health of a node's storage.
 CSIStorageCapacity  How much space a storage class has left in one part of the cluster. Storage drivers create it for the scheduler.
   nodeTopology  Labels of the nodes that can reach the storage; {} means all. No node if left out. Cannot be changed later.
   storageClassName  Name of the StorageClass. Cannot be changed later.

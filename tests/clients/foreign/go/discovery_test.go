@@ -24,7 +24,7 @@ func TestTheServerTellsWhatItHas(t *testing.T) {
 	client := clientOf(t, config(t)).Discovery()
 	version, err := client.ServerVersion()
 	check(t, err)
-	equal(t, version.Major+"."+version.Minor, "1.35")
+	equal(t, version.Major+"."+version.Minor, "1.37")
 	groups, resources, err := client.ServerGroupsAndResources()
 	check(t, err)
 	t.Log(len(groups), "groups,", len(resources), "versions of groups")
