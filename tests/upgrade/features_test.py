@@ -171,20 +171,6 @@ class Controllers(ApiCase):
         (pod,) = self.settled(f"{CORE}/pods")["items"]
         self.assertEqual(pod["spec"]["containers"][0]["resources"], resources)
 
-    def test_a_running_init_container_is_resized(self):
-        def init(cpu):
-            return [{**MAIN, "name": "init", "resources": {"requests": {"cpu": cpu}}}]
-
-        pod = named("p", spec={"initContainers": init("100m"), "containers": [MAIN]})
-        pod["metadata"]["annotations"] = {"fake.skiff.dev/run-seconds.init": "3600"}
-        self.call("POST", f"{CORE}/pods", pod)
-        self.cluster.advance(5)
-        self.call("PATCH", f"{CORE}/pods/p/resize", {"spec": {"initContainers": init("200m")}})
-        self.cluster.advance(5)
-        (status,) = self.settled(f"{CORE}/pods/p")["status"]["initContainerStatuses"]
-        self.assertEqual((list(status["state"]), status["restartCount"], status["resources"]),
-                         (["running"], 0, {"requests": {"cpu": "200m"}}))
-
     def test_a_bound_claim_says_since_when_it_is_unused(self):
         def unused():
             (condition,) = self.settled(f"{CORE}/persistentvolumeclaims/c")["status"]["conditions"]

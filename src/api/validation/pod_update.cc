@@ -218,7 +218,8 @@ const char* WhyNotResized(const corev1::Pod& now, const corev1::Pod& old) {
   for (const corev1::Pod* pod : {&now, &old}) {
     const auto& whole = pod->spec().resources();
     if (!whole.requests().empty() || !whole.limits().empty()) {
-      return "resize of pods with pod-level resources is not supported";
+      return "resize of pods with pod-level resources is forbidden when "
+             "InPlacePodLevelResourcesVerticalScalingEnabled feature gate is disabled";
     }
   }
   if (old.metadata().annotations().contains(kMirrorAnnotation)) {
