@@ -26,7 +26,7 @@
  * `char **` outputs belong to the caller, who frees them with skiff_string_free; `const char *`
  * results live as long as the thing they were asked of.
  *
- * Objects go in as YAML or JSON and come out as JSON, in the form of the Kubernetes API v1.35. A
+ * Objects go in as YAML or JSON and come out as JSON, in the form of the Kubernetes API v1.37. A
  * kind may be written as kubectl takes it: "pod", "pods", "po", "Deployment", "deployments.apps";
  * NOT_FOUND if it is none. `name_space` NULL or "" is "default" where one object is meant, and all
  * namespaces where many are; for kinds that have no namespace it is ignored.
@@ -963,6 +963,7 @@ SKIFF_API void skiff_options_set_test_api(skiff_options* options, int on);
  * podcertificaterequest-cleaner-controller, local-path-provisioner,
  * local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
  * persistentvolume-binder-controller, persistentvolume-protection-controller,
+ * persistentvolumeclaim-usage-controller,
  * persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,
  * replication-controller, resourcequota-controller, root-ca-certificate-publisher-controller,
  * service-cidr-controller, service-ip-address-controller, service-lb-controller,

@@ -6,7 +6,7 @@
 //   (*cluster)->Wait({.kind = "Deployment", .name = "web"}, "condition=Available",
 //   absl::Minutes(1));
 //
-// Objects go in as YAML or JSON and come out as JSON, in the form of the Kubernetes API v1.35.
+// Objects go in as YAML or JSON and come out as JSON, in the form of the Kubernetes API v1.37.
 //
 // Threads: every method may be called from any thread of the host and blocks the caller until it
 // has its answer, except where it says otherwise; none may be called from a callback of Watch or
@@ -106,6 +106,7 @@ struct ClusterOptions {
   // local-path-provisioner, local-path-reclaim-controller, namespace-controller,
   // node-controller, node-ipam-controller, persistentvolume-binder-controller,
   // persistentvolume-protection-controller, persistentvolumeclaim-protection-controller,
+  // persistentvolumeclaim-usage-controller,
   // pod-garbage-collector, replicaset-controller, replication-controller, resourcequota-controller,
   // root-ca-certificate-publisher-controller, service-cidr-controller,
   // service-ip-address-controller, service-lb-controller, serviceaccount-controller,

@@ -21,7 +21,7 @@ namespace {
 
 using skiff::cli::Common;
 
-constexpr char kVersionLine[] = "skiff " SKIFF_VERSION " (Kubernetes v1.35 API)";
+constexpr char kVersionLine[] = "skiff " SKIFF_VERSION " (Kubernetes v1.37 API)";
 
 int Report(const absl::Status& status) {
   if (status.ok()) return 0;
