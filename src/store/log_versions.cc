@@ -7,6 +7,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "api/types.h"
+#include "k8s.io/api/autoscaling/v2/generated.pb.h"
 #include "store/txn_codec.h"
 
 namespace skiff::store {
@@ -99,6 +101,11 @@ absl::Status CheckFitsLogVersion(const Op& op, uint32_t version) {
   if (resource == nullptr) return absl::OkStatus();
   if (std::ranges::find(kKindsOfVersion4, resource->kind) != std::end(kKindsOfVersion4)) {
     return NeedsUpgradedMembers(resource->qualified());
+  }
+  // An earlier leader would scale to zero without the condition that lets the HPA scale up again.
+  const auto* hpa = dynamic_cast<const autoscalingv2::HorizontalPodAutoscaler*>(op.object.get());
+  if (hpa != nullptr && hpa->spec().has_min_replicas() && hpa->spec().min_replicas() == 0) {
+    return NeedsUpgradedMembers("minReplicas: 0");
   }
   const FieldDescriptor* field = op.object == nullptr ? nullptr : FindFieldOfVersion4(*op.object);
   if (field == nullptr) return absl::OkStatus();

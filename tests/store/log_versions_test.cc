@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "api/resource.h"
 #include "api/types.h"
+#include "k8s.io/api/autoscaling/v2/generated.pb.h"
 
 namespace skiff::store {
 namespace {
@@ -14,6 +15,18 @@ TEST_CASE("NewKindsWaitForVersion4OfTheLog") {
   const api::ResourceInfo* rules = api::FindKind("resource.k8s.io/v1", "DeviceTaintRule");
   REQUIRE(rules != nullptr);
   const Op op = Op::Put(Key(*rules, "", "r"), api::MessagePtr(rules->prototype->New()));
+  CHECK(absl::IsFailedPrecondition(CheckFitsLogVersion(op, 3)));
+  CHECK(CheckFitsLogVersion(op, 4).ok());
+}
+
+TEST_CASE("ScalingToZeroWaitsForVersion4OfTheLog") {
+  using Autoscaler = autoscalingv2::HorizontalPodAutoscaler;
+  auto owned = std::make_unique<Autoscaler>();
+  auto* spec = owned->mutable_spec();
+  const Op op = Op::Put(Key(api::ResourceOf<Autoscaler>(), "default", "a"), std::move(owned));
+  spec->set_min_replicas(1);
+  CHECK(CheckFitsLogVersion(op, 3).ok());
+  spec->set_min_replicas(0);
   CHECK(absl::IsFailedPrecondition(CheckFitsLogVersion(op, 3)));
   CHECK(CheckFitsLogVersion(op, 4).ok());
 }
