@@ -17,7 +17,8 @@ namespace {
 bool IsRefusal(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status) ||
          absl::IsNotFound(status) || absl::IsAlreadyExists(status) || absl::IsAborted(status) ||
-         absl::IsFailedPrecondition(status);
+         absl::IsFailedPrecondition(status) ||
+         absl::IsInternal(status);  // A mutating policy's patch made an invalid object.
 }
 
 // A cluster from before cluster DNS may have given the usual address to another Service.
