@@ -4,7 +4,8 @@ foreach(language c cc)
   add_executable(example_embed_${language} ${CMAKE_SOURCE_DIR}/examples/embed.${language})
   target_include_directories(example_embed_${language} PRIVATE ${CMAKE_SOURCE_DIR}/capi
     ${CMAKE_SOURCE_DIR}/include)
-  target_compile_options(example_embed_${language} PRIVATE -Wall -Wextra ${SKIFF_WARNINGS_AS_ERRORS})
+  target_compile_options(example_embed_${language} PRIVATE -Wall -Wextra
+    ${SKIFF_WARNINGS_AS_ERRORS})
   target_link_libraries(example_embed_${language} PRIVATE libskiff)
 endforeach()
 target_link_libraries(example_embed_cc PRIVATE absl::status absl::statusor absl::time)

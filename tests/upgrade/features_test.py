@@ -78,7 +78,8 @@ class Lists(ApiCase):
         self.assertEqual(rest["metadata"]["remainingItemCount"], 3)
         # A later page has a token of its own age.
         third = self.call("GET", page + second["metadata"]["continue"])
-        self.assertEqual(third["metadata"]["resourceVersion"], second["metadata"]["resourceVersion"])
+        self.assertEqual(third["metadata"]["resourceVersion"],
+                         second["metadata"]["resourceVersion"])
 
 
 class Fields(ApiCase):
