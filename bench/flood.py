@@ -201,6 +201,9 @@ def measure(port: int, seconds: float, cases: list[str]) -> dict[str, float]:
         flooder = multiprocessing.Process(target=run_flood, args=(port, CASES[name], responses))
         flooder.start()
         try:
+            # The first requests of all streams arrive at once, which is not the steady state.
+            while responses.value == 0 and flooder.is_alive():
+                time.sleep(PAUSE_S)
             time.sleep(WARM_UP_S)
             before, began = responses.value, time.monotonic()
             figures[f"{name}_p99_ms"] = get_p99_ms(clients, seconds)

@@ -111,7 +111,8 @@ struct ClusterOptions {
   // root-ca-certificate-publisher-controller, service-cidr-controller,
   // service-ip-address-controller, service-lb-controller, serviceaccount-controller,
   // serviceaccount-token-controller, statefulset-controller, system-objects-controller,
-  // volumeattributesclass-protection-controller.
+  // volumeattributesclass-protection-controller, flow-schema-status-controller,
+  // storage-version-migrator-controller.
   std::set<std::string> controllers_off;
 
   // The network settings are fixed when the cluster is created. An empty string means the stored

@@ -1,8 +1,8 @@
 // What every write passes on its way in: first the steps that may change it, then, after
 // validation, the ones that only say yes or no. In order, all of them, for clients over the wire
 // and in the process alike. Writes of parts of an object (its status, a binding, an eviction, a
-// finalization) pass only the steps that ask for them. If a webhook changes the object, those that
-// may change it are run once more.
+// finalization) pass only the steps that ask for them. If a policy or webhook changes the object,
+// those that may change it are run once more.
 //
 //   Server server(store, &clock, rng, DefaultAdmission({{"NoLatest", nullptr, RefuseLatestTags}}));
 //
@@ -33,7 +33,7 @@ class WebhookCalls;
 // What the steps that may change an object know of their first run, and webhooks of each other.
 struct AdmissionRound {
   bool second = false;
-  bool changed = false;         // By a webhook.
+  bool changed = false;         // By a policy or a webhook.
   std::set<std::string> asked;  // Those that want to hear of later changes; none since.
   std::set<std::string> again;  // Those whom there is something new for.
   api::MessagePtr last;         // The object as webhooks left it; null: nobody cares.
@@ -108,10 +108,10 @@ using AdmissionPlugins = std::vector<AdmissionPlugin>;
 // NamespaceLifecycle, LimitRanger, ServiceAccount, PodSecurity, RuntimeClass, Priority,
 // DefaultTolerationSeconds, PodTopologyLabels, DefaultStorageClass, PersistentVolumeClaimResize,
 // StorageObjectInUseProtection, DefaultIngressClass, CertificateApproval, CertificateSigning,
-// CertificateSubjectRestriction, then `own`, then MutatingAdmissionWebhook,
-// ValidatingAdmissionPolicy and ValidatingAdmissionWebhook: as Kubernetes' plugins of these names.
-// NodeRestriction follows ServiceAccount.
-// Among them RoleGrants, which is no plugin there, but always checked.
+// CertificateSubjectRestriction, then `own`, then MutatingAdmissionPolicy,
+// MutatingAdmissionWebhook, ValidatingAdmissionPolicy and ValidatingAdmissionWebhook: as
+// Kubernetes' plugins of these names. NodeRestriction follows ServiceAccount. Among them
+// RoleGrants, which is no plugin there, but always checked.
 AdmissionPlugins DefaultAdmission(AdmissionPlugins own = {});
 
 // The first error of the plugins, in their order. AwaitWebhooks(), see webhook_calls.h: the plan
