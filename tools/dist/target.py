@@ -47,7 +47,9 @@ class Target:
         """Returns the Debian package that installed a file below `root`."""
         # dpkg lists some files of the merged /usr under /lib.
         path = str("/" / file.resolve().relative_to(self.root.resolve())).removeprefix("/usr")
-        return re.split("[:,]", self._query("--search", f"*{path}"))[0]
+        owners = (line.rsplit(": ", 1) for line in self._query("--search", f"*{path}").splitlines())
+        return next(re.split("[:,]", names)[0] for names, listed in owners
+                    if listed.removeprefix("/usr") == path)
 
     def source_of(self, package: str) -> tuple[str, str]:
         """Returns the name and version of an installed package's source package."""

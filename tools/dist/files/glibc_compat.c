@@ -1,12 +1,17 @@
 // What Debian 12's objects and archives use of glibc 2.36 and glibc 2.28 lacks. The packages are
 // linked against 2.28, so a function that is missing here fails the link. None is exported.
 #define _GNU_SOURCE
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <locale.h>
 #include <pthread.h>
+#include <signal.h>
+#include <spawn.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -67,12 +72,78 @@ HIDDEN uint32_t arc4random(void) {
   return value;
 }
 
+// Unlike glibc's, this leaves the parent's thread ID in the child's C library. The one caller's
+// child makes only system calls.
+HIDDEN pid_t _Fork(void) { return (pid_t)syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0); }
+
+// For the "C" locale, newlocale returns a static object.
+HIDDEN const char* strerrordesc_np(int number) {
+  return strerror_l(number, newlocale(LC_ALL_MASK, "C", (locale_t)0));
+}
+
+// clang-format off
+#define E(name) [name] = #name
+HIDDEN const char* strerrorname_np(int number) {
+  static const char* const names[] = {
+      E(EPERM), E(ENOENT), E(ESRCH), E(EINTR), E(EIO), E(ENXIO), E(E2BIG), E(ENOEXEC), E(EBADF),
+      E(ECHILD), E(EAGAIN), E(ENOMEM), E(EACCES), E(EFAULT), E(ENOTBLK), E(EBUSY), E(EEXIST),
+      E(EXDEV), E(ENODEV), E(ENOTDIR), E(EISDIR), E(EINVAL), E(ENFILE), E(EMFILE), E(ENOTTY),
+      E(ETXTBSY), E(EFBIG), E(ENOSPC), E(ESPIPE), E(EROFS), E(EMLINK), E(EPIPE), E(EDOM), E(ERANGE),
+      E(EDEADLK), E(ENAMETOOLONG), E(ENOLCK), E(ENOSYS), E(ENOTEMPTY), E(ELOOP), E(ENOMSG),
+      E(EIDRM), E(ECHRNG), E(EL2NSYNC), E(EL3HLT), E(EL3RST), E(ELNRNG), E(EUNATCH), E(ENOCSI),
+      E(EL2HLT), E(EBADE), E(EBADR), E(EXFULL), E(ENOANO), E(EBADRQC), E(EBADSLT), E(EBFONT),
+      E(ENOSTR), E(ENODATA), E(ETIME), E(ENOSR), E(ENONET), E(ENOPKG), E(EREMOTE), E(ENOLINK),
+      E(EADV), E(ESRMNT), E(ECOMM), E(EPROTO), E(EMULTIHOP), E(EDOTDOT), E(EBADMSG), E(EOVERFLOW),
+      E(ENOTUNIQ), E(EBADFD), E(EREMCHG), E(ELIBACC), E(ELIBBAD), E(ELIBSCN), E(ELIBMAX),
+      E(ELIBEXEC), E(EILSEQ), E(ERESTART), E(ESTRPIPE), E(EUSERS), E(ENOTSOCK), E(EDESTADDRREQ),
+      E(EMSGSIZE), E(EPROTOTYPE), E(ENOPROTOOPT), E(EPROTONOSUPPORT), E(ESOCKTNOSUPPORT),
+      E(EOPNOTSUPP), E(EPFNOSUPPORT), E(EAFNOSUPPORT), E(EADDRINUSE), E(EADDRNOTAVAIL), E(ENETDOWN),
+      E(ENETUNREACH), E(ENETRESET), E(ECONNABORTED), E(ECONNRESET), E(ENOBUFS), E(EISCONN),
+      E(ENOTCONN), E(ESHUTDOWN), E(ETOOMANYREFS), E(ETIMEDOUT), E(ECONNREFUSED), E(EHOSTDOWN),
+      E(EHOSTUNREACH), E(EALREADY), E(EINPROGRESS), E(ESTALE), E(EUCLEAN), E(ENOTNAM), E(ENAVAIL),
+      E(EISNAM), E(EREMOTEIO), E(EDQUOT), E(ENOMEDIUM), E(EMEDIUMTYPE), E(ECANCELED), E(ENOKEY),
+      E(EKEYEXPIRED), E(EKEYREVOKED), E(EKEYREJECTED), E(EOWNERDEAD), E(ENOTRECOVERABLE),
+      E(ERFKILL), E(EHWPOISON)};
+  return (size_t)number < sizeof names / sizeof *names ? names[number] : NULL;
+}
+
+#define S(name) [SIG##name] = #name
+HIDDEN const char* sigabbrev_np(int number) {
+  static const char* const names[] = {
+      S(HUP), S(INT), S(QUIT), S(ILL), S(TRAP), S(ABRT), S(BUS), S(FPE), S(KILL), S(USR1), S(SEGV),
+      S(USR2), S(PIPE), S(ALRM), S(TERM), S(STKFLT), S(CHLD), S(CONT), S(STOP), S(TSTP), S(TTIN),
+      S(TTOU), S(URG), S(XCPU), S(XFSZ), S(VTALRM), S(PROF), S(WINCH), S(POLL), S(PWR), S(SYS)};
+  return (size_t)number < sizeof names / sizeof *names ? names[number] : NULL;
+}
+// clang-format on
+
+typedef int CloseFrom(posix_spawn_file_actions_t*, int);
+static CloseFrom* system_close_from;
 typedef int ClockWait(pthread_cond_t*, pthread_mutex_t*, clockid_t, const struct timespec*);
 static ClockWait* system_clock_wait;
 
 __attribute__((constructor(101))) static void FindSystemFunctions(void) {
+  system_close_from = (CloseFrom*)dlsym(RTLD_DEFAULT, "posix_spawn_file_actions_addclosefrom_np");
   system_clock_wait = (ClockWait*)dlsym(RTLD_DEFAULT, "pthread_cond_clockwait");
   dlerror();  // A failed search leaves a message for the host program.
+}
+
+// Before glibc 2.34 this closes the descriptors that are open now. One that another thread opens
+// without O_CLOEXEC before the spawn is inherited.
+HIDDEN int posix_spawn_file_actions_addclosefrom_np(posix_spawn_file_actions_t* actions,
+                                                    int first) {
+  if (system_close_from != NULL) return system_close_from(actions, first);
+  DIR* const descriptors = opendir("/proc/self/fd");
+  if (descriptors == NULL) return errno;
+  int error = 0;
+  for (const struct dirent* entry; error == 0 && (entry = readdir(descriptors)) != NULL;) {
+    const int fd = (int)strtol(entry->d_name, NULL, 10);
+    if (entry->d_name[0] != '.' && fd >= first && fcntl(fd, F_GETFD) == 0) {
+      error = posix_spawn_file_actions_addclose(actions, fd);
+    }
+  }
+  closedir(descriptors);
+  return error;
 }
 
 // Before glibc 2.30 the deadline becomes one of the real-time clock. If that clock is set forward,
