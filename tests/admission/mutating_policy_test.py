@@ -3,7 +3,7 @@
 import base64
 import json
 
-from fixture import ADMISSION, MAPS, ServerTest
+from fixture import ADMISSION, MAPS, RBAC, ServerTest
 
 from support import eventually, main
 from support.machines import PODS, Api
@@ -62,6 +62,14 @@ class MutatingPolicies(ServerTest):
         self.assertEqual(app["env"], [{"name": "USER", "value": "kubernetes-admin"}])
         self.assertEqual(proxy["imagePullPolicy"], "IfNotPresent")
         self.assertEqual(proxy["volumeMounts"], app["volumeMounts"])
+
+    def test_the_server_starts_although_a_policy_breaks_a_bootstrap_object(self):
+        self.bind("bootstrap", patch('[JSONPatch{op: "add", path: "/rules", value: "text"}]'),
+                  resource="clusterroles")
+        self.api.call("DELETE", f"{RBAC}/clusterroles/system:basic-user")
+        self.server.stop()
+        type(self).api = self.server.start().api
+        self.api.call("DELETE", f"{POLICIES}/bootstrap")
 
     def test_json_patches_and_their_test_operation(self):
         self.bind("labels", patch("""[
