@@ -73,8 +73,9 @@ class DocumentExpander {
     if (uint32_t mode = 0; type == Type::kInteger && key == "mode" &&
                            (parent.empty() || parent == "tmpfs") &&
                            absl::SimpleAtoi(node.scalar.text, &mode)) {
-      // 1777 is a frequent mistake for 01777.
-      if (text == node.scalar.text && mode > 01777) {
+      // 1777 and 755 are frequent mistakes for 01777 and 0755.
+      const bool excludes_owner = parent == "tmpfs" && (mode & 0700) != 0700;
+      if (text == node.scalar.text && (mode > 01777 || excludes_owner)) {
         inputs_->Warn(absl::StrFormat("mode: %s is decimal and means 0%o; octal needs a leading 0",
                                       text, mode));
       }

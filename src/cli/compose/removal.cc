@@ -16,8 +16,18 @@ using api::JsonValue;
 constexpr const char* kNetworkKinds[] = {"Service", "NetworkPolicy"};
 constexpr const char* kFileKinds[] = {"Secret", "ConfigMap"};
 // Besides pods. They may have none at the moment.
-constexpr const char* kReferringKinds[] = {
-    "Deployment", "DaemonSet", "Job", "StatefulSet", "CronJob", "Ingress", "ServiceAccount"};
+constexpr const char* kReferringKinds[] = {"Deployment",
+                                           "DaemonSet",
+                                           "Job",
+                                           "StatefulSet",
+                                           "CronJob",
+                                           "Ingress",
+                                           "ServiceAccount",
+                                           "ReplicationController"};
+
+constexpr absl::string_view kKindsWithoutClaims[] = {"Ingress", "ServiceAccount"};
+// Among the users of objects, the key of a kind that could not be listed and may use any claim.
+constexpr char kAnyClaim[] = "PersistentVolumeClaim/*";
 
 std::string KindAndName(const JsonValue& object) {
   return absl::StrCat(object.TextOf("kind"), "/", NameOf(object));
@@ -122,6 +132,8 @@ absl::StatusOr<std::map<std::string, std::string>> Removal::RemainingUsers() {
     if (absl::IsPermissionDenied(objects.status())) {
       std::cerr << "Warning: you may not list the kind " << kind
                 << ", so its use of the project's secrets, configs and volumes is not checked\n";
+      if (!absl::c_linear_search(kKindsWithoutClaims, absl::string_view(kind)))
+        out[kAnyClaim] = kind;
       continue;
     }
     SKIFF_RETURN_IF_ERROR(objects.status());
@@ -134,6 +146,11 @@ absl::StatusOr<std::map<std::string, std::string>> Removal::RemainingUsers() {
 
 // A claim that is in use would be marked for deletion, and lose its data when its pod next ends.
 absl::Status Removal::DeleteVolumes(const std::map<std::string, std::string>& users) {
+  if (const auto unknown = users.find(kAnyClaim); unknown != users.end()) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("the volumes are kept: you may not list the kind ", unknown->second,
+                     ", which may use them. Delete them with `skiff delete pvc`"));
+  }
   std::set<std::string> deleted;
   SKIFF_ASSIGN_OR_RETURN(const auto claims, deployed_->List("PersistentVolumeClaim"));
   for (const JsonValue& claim : claims) {
