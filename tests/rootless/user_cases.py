@@ -178,6 +178,9 @@ class Containers(Case):
                 kind.lower(),
                 "grep -q ' /proc/interrupts ' /proc/mounts && echo masked || echo open",
                 {"securityContext": {"procMount": kind}}, hostUsers=False).strip(), expected)
+        self.assertEqual(self.output(
+            "keys", "grep -c ' /proc/keys ' /proc/mounts",
+            {"securityContext": {"procMount": "Unmasked"}}, hostUsers=False).strip(), "1")
 
     def test_volumes(self):
         cluster = self.open()

@@ -241,6 +241,8 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
   const bool unmasked =
       container.privileged || (container.unmasked_proc && (pod.user_namespace || Rootless()));
   if (!unmasked) MaskKernelPaths(script);
+  // Such a pod acts as the host's user, whose keyrings this file lists.
+  if (unmasked && !container.privileged && Rootless()) script->Step({"mask", "/proc/keys"});
   AttachMounts(mounts, script);
   return absl::OkStatus();
 }
