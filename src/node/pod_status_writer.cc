@@ -45,6 +45,12 @@ bool DelaysForReplacement(const NodeContext& node, PodRecord& pod, const corev1:
     any = true;
   }
   if (!any) return false;
+  // Another container's failure is reported at once.
+  for (const corev1::ContainerStatus& now : status.container_statuses()) {
+    const auto* reported = api::FindContainerStatus(pod.object->As<corev1::Pod>(), now.name());
+    const bool failed = reported != nullptr && reported->ready() && !now.ready();
+    if (failed && !pod.reporting.replaced.contains(now.name())) return false;
+  }
   const absl::Duration now = node.loop->clock().Monotonic();
   if (!is_first) return now < pod.reporting.replaced_until;
   pod.reporting.replaced_until = now + kLongestReplacementDelay;
