@@ -9,7 +9,6 @@ import threading
 
 import yaml
 from fixture import MAPS, ServerTest
-
 from support import PATIENCE, eventually, main
 from support.machines import Api
 

@@ -4,7 +4,6 @@ import base64
 import json
 
 from fixture import ADMISSION, MAPS, RBAC, ServerTest
-
 from support import eventually, main
 from support.machines import PODS, Api
 

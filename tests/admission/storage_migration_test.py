@@ -3,7 +3,6 @@
 import threading
 
 from fixture import ServerTest
-
 from support import PATIENCE, eventually, main
 
 MIGRATIONS = "/apis/storagemigration.k8s.io/v1/storageversionmigrations"

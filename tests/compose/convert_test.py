@@ -208,8 +208,8 @@ networks: {net: {enable_ipv6: true}, unused: {driver: x}}
                 (volume, "volumes: {data: {driver_opts: {o: 'bind,noexec', device: /a}}}",
                  "cannot apply the option noexec"),
                 (volume, "volumes: {data: {driver_opts: {type: tmpfs, device: tmpfs}}}", "on disk"),
-                (network, "networks: {n: {driver_opts: "
-                 "{com.docker.network.bridge.gateway_mode_ipv4: isolated}}}", "cannot isolate")]:
+                (network, ("networks: {n: {driver_opts: "
+                 "{com.docker.network.bridge.gateway_mode_ipv4: isolated}}}"), "cannot isolate")]:
             done = self.run_convert(f"services: {{a: {{image: app, {service}}}}}\n{top}")
             self.assertEqual((done.returncode, done.stdout), (1, ""), service)
             self.assertIn(message, done.stderr)

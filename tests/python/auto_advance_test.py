@@ -29,7 +29,7 @@ class AutoAdvance(unittest.TestCase):
 
     def lead(self):
         """Returns by how many seconds the cluster's clock is ahead of the machine's."""
-        return (self.cluster.now - datetime.datetime.now(datetime.timezone.utc)).total_seconds()
+        return (self.cluster.now - datetime.datetime.now(datetime.UTC)).total_seconds()
 
     def lead_at_rest(self):
         """Waits until half a second passes without a jump."""

@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+// NOLINTBEGIN(readability-identifier-naming): the names are glibc's.
 #define HIDDEN __attribute__((visibility("hidden")))
 #define ALIAS(name) __attribute__((alias(#name)))
 
@@ -161,3 +162,4 @@ HIDDEN int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t* mu
   real.tv_nsec = nanoseconds % kBillion;
   return pthread_cond_timedwait(condition, mutex, &real);
 }
+// NOLINTEND(readability-identifier-naming)

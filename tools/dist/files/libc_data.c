@@ -14,7 +14,7 @@ FILE* copy_of_stdin;
 FILE* copy_of_stdout;
 FILE* copy_of_stderr;
 char** copy_of_environ;
-const struct in6_addr copy_of_in6addr_any = IN6ADDR_ANY_INIT;
+struct in6_addr copy_of_in6addr_any = IN6ADDR_ANY_INIT;
 #pragma GCC visibility pop
 
 __attribute__((constructor(101))) static void CopyVariables(void) {
