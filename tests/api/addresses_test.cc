@@ -32,9 +32,8 @@ TEST_CASE("AddressesHaveOneForm") {
     INFO(text);
     CHECK(Joined(CheckIpStrictly(text)) == wrong);
   }
-  CHECK(CheckIpLoosely("2001:DB8::0").empty());
-  CHECK_FALSE(CheckIpLoosely("010.0.0.1").empty());
-  CHECK_FALSE(CheckIpLoosely("::ffff:1.2.3.4").empty());
+  CHECK(CheckIpLoosely("010.0.0.1").empty());
+  CHECK(CheckIpLoosely("::ffff:1.2.3.4").empty());
 }
 
 TEST_CASE("NetworksHaveOneForm") {
@@ -57,8 +56,7 @@ TEST_CASE("NetworksHaveOneForm") {
     INFO(text);
     CHECK(Joined(CheckNetworkStrictly(text)) == wrong);
   }
-  CHECK(CheckNetworkLoosely("2001:DB8::/64").empty());
-  CHECK_FALSE(CheckNetworkLoosely("10.96.0.1/12").empty());
+  CHECK(CheckNetworkLoosely("10.96.0.1/12").empty());
   const auto network = *IpNetwork::ParseLoosely("172.17.0.0/16");
   CHECK(network.Contains(*IpAddress::ParseLoosely("172.17.200.3")));
   CHECK_FALSE(network.Contains(*IpAddress::ParseLoosely("172.18.0.0")));

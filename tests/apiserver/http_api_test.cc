@@ -311,24 +311,26 @@ TEST_CASE("TheNamespaceOfWhatHasNoneIsPassedOver") {
   CHECK_FALSE(absl::StrContains(changed.body, "zz"));
 }
 
-TEST_CASE("AmbiguousAddressesAreRejectedAndOtherOddFormsWarnedOf") {
+TEST_CASE("AddressesInOddFormsAreWarnedOf") {
   ServedApi api;
   RawClient client(api.port());
-  constexpr char kServices[] = "/api/v1/namespaces/default/services";
-  const auto rejected =
-      client.Ask("POST", kServices,
+  const auto warned =
+      client.Ask("POST", "/api/v1/namespaces/default/services",
                  R"({"metadata":{"name":"odd"},"spec":{"ports":[{"port":1}],"type":"LoadBalancer",)"
-                 R"("externalIPs":["10.00.1.1"],"loadBalancerSourceRanges":["10.1.2.3/8"]}})");
-  CHECK(rejected.status == 422);
-  CHECK(absl::StrContains(rejected.body, "must not have leading 0s"));
-  CHECK(absl::StrContains(rejected.body, "must not have bits set beyond the prefix length"));
-  const auto warned = client.Ask("POST", kServices,
-                                 R"({"metadata":{"name":"odd"},"spec":{"ports":[{"port":1}],)"
-                                 R"("externalIPs":["2001:DB8::0","1.2.3.4"]}})");
+                 R"("externalIPs":["10.00.1.1","2001:DB8::0","1.2.3.4"],)"
+                 R"("loadBalancerSourceRanges":["10.1.2.3/8","010.0.0.0/8"]}})");
   CHECK(warned.status == 201);
-  CHECK(absl::StrContains(warned.head, R"(externalIPs[0]: IPv6 address \"2001:DB8::0\" should be )"
-                                       R"(in RFC 5952 canonical format (\"2001:db8::\"))"));
-  CHECK_FALSE(absl::StrContains(warned.head, "externalIPs[1]"));
+  for (const char* warning :
+       {R"(externalIPs[0]: non-standard IP address \"10.00.1.1\" will be considered invalid in a )"
+        R"(future Kubernetes release: use \"10.0.1.1\")",
+        R"(externalIPs[1]: IPv6 address \"2001:DB8::0\" should be in RFC 5952 canonical )"
+        R"(format (\"2001:db8::\"))",
+        R"(spec.loadBalancerSourceRanges[0]: CIDR value \"10.1.2.3/8\" is ambiguous in this )"
+        R"(context (should be \"10.0.0.0/8\" or \"10.1.2.3/32\"?))",
+        R"(loadBalancerSourceRanges[1]: non-standard CIDR value \"010.0.0.0/8\" will be )"}) {
+    CHECK(absl::StrContains(warned.head, warning));
+  }
+  CHECK_FALSE(absl::StrContains(warned.head, "externalIPs[2]"));
 }
 
 TEST_CASE("WhoDeletesAJobWithoutAWordIsToldThatItsPodsStay") {

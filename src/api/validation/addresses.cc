@@ -138,22 +138,28 @@ bool IpNetwork::Contains(const IpAddress& other) const {
 std::string IpNetwork::ToString() const { return absl::StrCat(address.ToString(), "/", prefix); }
 
 Sentences CheckIpLoosely(absl::string_view text) {
-  const std::optional<IpAddress> ip = IpAddress::ParseLoosely(text);
-  if (!ip.has_value()) return {"must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"};
-  if (HasV4Zeros(text)) return {"must not have leading 0s"};
-  return OneIf(ip->is_v4 && absl::StrContains(text, ':'),
-               "must not be an IPv4-mapped IPv6 address");
+  return OneIf(!IpAddress::ParseLoosely(text).has_value(),
+               "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)");
 }
 
 Sentences CheckIpStrictly(absl::string_view text) {
-  const Sentences faults = CheckIpLoosely(text);
-  return faults.empty() ? Canonical(text, IpAddress::ParseLoosely(text)->ToString()) : faults;
+  const std::optional<IpAddress> ip = IpAddress::ParseLoosely(text);
+  if (!ip.has_value()) return CheckIpLoosely(text);
+  if (HasV4Zeros(text)) return {"must not have leading 0s"};
+  if (ip->is_v4 && absl::StrContains(text, ':')) {
+    return {"must not be an IPv4-mapped IPv6 address"};
+  }
+  return Canonical(text, ip->ToString());
 }
 
 Sentences CheckNetworkLoosely(absl::string_view text) {
+  return OneIf(!IpNetwork::ParseLoosely(text).has_value(),
+               "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)");
+}
+
+Sentences CheckNetworkStrictly(absl::string_view text) {
   const std::optional<IpNetwork> network = IpNetwork::ParseLoosely(text);
-  if (!network.has_value())
-    return {"must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"};
+  if (!network.has_value()) return CheckNetworkLoosely(text);
   const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(text, '/');
   if (HasV4Zeros(parts.first) || HasLeadingZero(parts.second)) {
     return {"must not have leading 0s in IP or prefix length"};
@@ -161,12 +167,8 @@ Sentences CheckNetworkLoosely(absl::string_view text) {
   if (!network->address.is_v4 && IsMapped(*IpAddress::ParseLoosely(parts.first))) {
     return {"must not have an IPv4-mapped IPv6 address"};
   }
-  return OneIf(!network->is_masked, "must not have bits set beyond the prefix length");
-}
-
-Sentences CheckNetworkStrictly(absl::string_view text) {
-  const Sentences faults = CheckNetworkLoosely(text);
-  return faults.empty() ? Canonical(text, IpNetwork::ParseLoosely(text)->ToString()) : faults;
+  if (!network->is_masked) return {"must not have bits set beyond the prefix length"};
+  return Canonical(text, network->ToString());
 }
 
 Sentences CheckInterfaceAddress(absl::string_view text) {

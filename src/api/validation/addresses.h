@@ -1,7 +1,6 @@
 // IP addresses and networks as texts: what they are, and Kubernetes' sentence for what they should
-// not be. ParseLoosely reads what older rules let clients store: leading zeros do not matter, and
-// an IPv4 address may be written as an IPv6 one. The loose checks reject those forms, and the
-// strict checks also require the canonical text.
+// not be. "Loosely" is how fields that are older than the strict rules read them: leading zeros do
+// not matter, and an IPv4 address may be written as an IPv6 one.
 //
 // Threads: any.
 #pragma once

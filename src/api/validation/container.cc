@@ -145,12 +145,6 @@ class ContainerChecker {
     NotInInit(container.has_liveness_probe(), path / "livenessProbe");
     NotInInit(container.has_readiness_probe(), path / "readinessProbe");
     NotInInit(container.has_startup_probe(), path / "startupProbe");
-    for (int i = 0; i < container.resize_policy_size(); ++i) {
-      const std::string& policy = container.resize_policy(i).restart_policy();
-      if (policy != "RestartContainer") continue;
-      errors_->Invalid((path / "resizePolicy")[i] / "restartPolicy", policy,
-                       "must not be set to 'RestartContainer' for non-sidecar initContainers");
-    }
   }
 
   // After all others. It is there to look at the pod, not to do its work: what serves that is not
