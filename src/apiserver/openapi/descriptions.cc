@@ -75,6 +75,9 @@ constexpr Group kGroups[] = {
     {"k8s.io.api.scheduling.v1",
 #include "apiserver/openapi/descriptions/scheduling.v1.inc"
     },
+    {"k8s.io.api.scheduling.v1alpha3",
+#include "apiserver/openapi/descriptions/scheduling.v1alpha3.inc"
+    },
     {"k8s.io.api.storage.v1",
 #include "apiserver/openapi/descriptions/storage.v1.inc"
     },

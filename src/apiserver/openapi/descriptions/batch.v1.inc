@@ -29,6 +29,11 @@ JobCondition  One aspect of a Job's state.
   message  Explanation for people.
 JobList  A list of Jobs.
   items  The Jobs in the list.
+JobSchedulingConfiguration  How the pods of a Job are scheduled as a group.
+  schedulingPolicy  Whether the pods are scheduled one by one or together.
+  schedulingConstraints  Placement constraints that apply to the whole group.
+  disruptionMode  Whether the pods are disrupted one by one or together.
+  resourceClaims  The ResourceClaims that the pods share.
 JobSpec  Which pods to run, how many must succeed, and what to do when they fail.
   parallelism  How many pods may run at once. 1 if left out; 0 runs none.
   completions  How many pods must succeed. 1 if left out along with parallelism; if only this is left out, one success ends the Job once all pods have stopped.

@@ -302,6 +302,9 @@ EventSeries  An event that goes on happening.
 EventSource  Who tells of an event.
   component  Name of the component, such as kubelet.
   host  Node on which the component runs.
+EvictionResponder  A component that takes part in the eviction of a pod.
+  name  Name of the responder.
+  priority  Decides the order in which the responders act.
 ExecAction  A command to run in the container. Exit code 0 means success.
   command  Program and arguments, one entry each. No shell is involved: for pipes and the like, run sh -c.
 FCVolumeSource  A disk reached over Fibre Channel. Give either targetWWNs with lun, or wwids.
@@ -395,6 +398,8 @@ ISCSIVolumeSource  A disk reached over iSCSI. The node needs the iSCSI tools.
 ImageVolumeSource  A read-only volume with the files of a container image or another OCI artifact.
   reference  Image or artifact to mount, such as quay.io/example/model:v1. A pod needs one.
   pullPolicy  When the node fetches the image. If left out, Always for the tag latest or a reference without tag and digest, else IfNotPresent.
+ImageVolumeStatus  The status of an image volume.
+  imageRef  The digest of the image that is mounted.
 KeyToPath  Which key of a ConfigMap, Secret or the like becomes which file of the volume.
   key  The key whose value is written to the file.
   path  Name of the file, relative to the volume's root. It may lie in subfolders, but may neither be absolute nor contain '..'.
@@ -470,6 +475,18 @@ NodeAddress  One address of a node.
 NodeAffinity  On which nodes a pod may run, and on which it had better run, by their labels.
   requiredDuringSchedulingIgnoredDuringExecution  Nodes that do not match are ruled out. A pod that already runs stays, even if its node's labels change.
   preferredDuringSchedulingIgnoredDuringExecution  Matching nodes are favoured by weight. If none matches, the pod runs elsewhere.
+NodeAllocatableMappedResources  The amount of a node's resource that a claim's devices stand for.
+  name  Name of the resource.
+  quantity  The amount.
+NodeAllocatableOverheadResources  The amount of a node's resource that using a claim's devices costs.
+  name  Name of the resource.
+  perPod  The amount for the pod.
+  perContainer  The amount for each container that uses the claim.
+NodeAllocatableResourceClaimStatus  The allocatable resources of its node that a pod has through one claim.
+  resourceClaimName  Name of the ResourceClaim.
+  containers  Names of the containers that use the claim.
+  mapping  The resources that the claim's devices stand for.
+  overhead  The resources that using the devices costs.
 NodeCondition  One aspect of a node's health.
   type  Which aspect. For Ready, True is good; for the others, True means trouble.
   status  Whether it applies. Unknown means that the node has stopped reporting.
@@ -490,6 +507,8 @@ NodeFeatures  What a node's container runtime is able to do.
   supplementalGroupsPolicy  Whether the runtime honours supplementalGroupsPolicy in a pod's security context.
 NodeList  A list of nodes.
   items  The nodes.
+NodePodPreemptionPolicy  Limits the preemption of pods on a node.
+  disableResizePreemption  The components that have turned off preemption for in-place resizes on this node.
 NodeProxyOptions  Options of a request that the API server passes on to a node.
   path  URL path to ask for on the node.
 NodeRuntimeHandler  One way in which a node can run containers, such as runc or gVisor.
@@ -725,6 +744,8 @@ PodResourceClaimStatus  The ResourceClaim that was created from a template for a
   resourceClaimName  Name of the created claim. Empty if none was needed.
 PodSchedulingGate  Holds a pod back until someone removes the gate.
   name  Name of the gate, such as example.com/quota. Each may stand only once.
+PodSchedulingGroup  The group with which a pod is scheduled.
+  podGroupName  Name of the PodGroup, in the pod's namespace.
 PodSecurityContext  Users, groups and protection for all containers of a pod. What a container sets in its own securityContext wins.
   seLinuxOptions  SELinux label of the containers. Left out, the runtime picks one. Not for Windows.
   windowsOptions  Settings for Windows containers. Not for Linux.
@@ -813,6 +834,10 @@ PodTemplateList  Several pod templates, as a list request returns them.
   items  The pod templates found.
 PodTemplateSpec  The pattern from which a controller makes its pods: their labels and annotations, and what they run.
   spec  What each pod made from this template runs, and where it may run.
+PodVolumeHealth  The health of one volume of a pod, as the kubelet reports it.
+  name  Name of the volume in the pod.
+  healthConditions  The problems that the CSI driver reports.
+  lastTransitionTime  When the conditions last changed.
 PortStatus  How one port of a load balancer is doing.
   port  Number of the service port this entry is about.
   protocol  Protocol of that service port.
@@ -1110,6 +1135,13 @@ Volume  Storage that containers of a pod can mount. Set one source beside the na
 VolumeDevice  Hands a volume to a container as a raw block device, without a file system.
   name  Name of the pod's volume. It must come from a claim with volumeMode Block.
   devicePath  Where the device appears in the container, such as /dev/xvda.
+VolumeHealthCondition  One problem of a volume.
+  status  The kind of problem.
+  reason  The cause, as one word for programs.
+  message  The cause, as text for people.
+VolumeHealthStatus  The health of a volume, as its CSI driver reports it.
+  healthConditions  The problems that the driver reports.
+  lastTransitionTime  When the conditions last changed.
 VolumeMount  Makes a volume of the pod appear as a folder or file in a container.
   name  Name of the pod's volume.
   readOnly  If true, the container cannot write to the volume. False if left out.

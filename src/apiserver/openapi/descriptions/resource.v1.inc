@@ -79,6 +79,9 @@ DeviceConstraint  A condition on how the devices of a claim match one another. G
 DeviceCounterConsumption  What a device takes from a shared stock.
   counterSet  Name of the CounterSet.
   counters  The amounts taken, by name of the counter. Up to 32 entries.
+DeviceDerivedAttribute  A device attribute that is computed for use in a claim's constraints.
+  name  Name of the attribute.
+  expression  The CEL expression that computes the value for a device.
 DeviceRequest  A request for one or more devices. Give either exactly or firstAvailable.
   name  Name by which containers, constraints and settings refer to the request.
   exactly  What is wanted, without alternatives.
@@ -141,6 +144,16 @@ NetworkDeviceData  What a driver reports about a network device.
   interfaceName  Name of the network interface, such as eth1.
   ips  Up to 16 addresses of the interface, each with the length of its prefix, such as 192.0.2.5/24.
   hardwareAddress  Hardware address of the interface, such as a MAC address.
+NodeAllocatableMapping  How much of a node's allocatable resource a device stands for.
+  capacityKey  The capacity of the device whose consumed amount is counted.
+  capacityMultiplier  The factor for the consumed capacity.
+  deviceMultiplier  The amount that is counted for each allocated device.
+NodeAllocatableOverhead  The amount of a node's allocatable resource that using a device costs.
+  perPod  The amount for each pod that uses the device.
+  perContainer  The amount for each container that uses the device.
+NodeAllocatableResource  How a device counts against one allocatable resource of its node.
+  mapping  The amount that the device stands for.
+  overhead  The amount that using the device costs.
 OpaqueDeviceConfiguration  Settings in a format that only the driver knows.
   driver  Name of the driver that the settings are for.
   parameters  The settings: an object of up to 10 KiB, usually with apiVersion and kind. The documentation of the driver describes it.

@@ -45,6 +45,16 @@ StorageClass  A kind of storage that claims can ask for by name. Volumes are the
   allowedTopologies  Zones or other parts of the cluster where volumes may be created. Anywhere if left out.
 StorageClassList  A list of StorageClasses.
   items  The StorageClasses.
+StorageHealth  The health of a storage back end, as its CSI driver reports it on one node.
+  name  Name of the CSI driver.
+  healthConditions  The problems that the driver reports.
+StorageHealthCondition  One problem of a storage back end.
+  status  The kind of problem.
+  reason  The cause, as one word for programs.
+  message  The cause, as text for people.
+  accessMode  The access mode that is affected. All are affected if it is left out.
+  volumeMode  The volume mode that is affected. Both are affected if it is left out.
+  lastTransitionTime  When the condition last changed.
 TokenRequest  A service account token that a storage driver wants.
   audience  Whom the token is meant for. The API server if empty.
   expirationSeconds  How many seconds the token is valid, at least 600. 3600 if left out.
