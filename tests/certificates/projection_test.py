@@ -3,6 +3,7 @@
 import os
 import signal
 import unittest
+from datetime import datetime
 
 import support
 from signer import BUNDLES, FAKETIME, REQUESTS, Signer, bundle, condition, openssl
@@ -10,6 +11,10 @@ from support import eventually, image, lan
 from support.machines import PODS
 
 SIGNER = "example.com/pods"
+
+
+def created(request):
+    return datetime.fromisoformat(request["metadata"]["creationTimestamp"]).timestamp()
 
 
 class Projections(unittest.TestCase):
@@ -132,7 +137,9 @@ class Projections(unittest.TestCase):
         first = self.issue("renewed", volume)
         old, = self.requests("renewed")
         self.step(16 * 60)
-        lost = self.pending("renewed")
+        # The worker can see the step first. The server then expires that request at its own step.
+        lost, = eventually(lambda: [request for request in self.requests("renewed")
+                                    if created(request) - created(old) > 15 * 60])
         eventually(lambda: old not in self.requests("renewed"))
         self.api.call("DELETE", f"{REQUESTS}/{lost['metadata']['name']}")
         self.assertEqual((volume / "key").read_text(), first)
