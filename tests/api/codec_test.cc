@@ -75,7 +75,8 @@ class Filler {
         return list ? reflection.AddInt64(message, field, number)
                     : reflection.SetInt64(message, field, number + (int64_t{1} << 53));
       case FieldDescriptor::CPPTYPE_BOOL:
-        return reflection.SetBool(message, field, true);
+        return list ? reflection.AddBool(message, field, true)
+                    : reflection.SetBool(message, field, true);
       case FieldDescriptor::CPPTYPE_DOUBLE:
         return reflection.SetDouble(message, field, number + 0.5);
       case FieldDescriptor::CPPTYPE_STRING: {

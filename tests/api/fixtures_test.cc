@@ -66,7 +66,14 @@ TEST_CASE("EveryFixtureRoundTripsInEveryEncoding") {
 
     const auto envelope = OpenEnvelope(protobuf);
     REQUIRE(envelope.ok());
-    CHECK(EncodeProtobuf(*message, envelope->api_version, envelope->kind) == protobuf);
+    const std::string encoded = EncodeProtobuf(*message, envelope->api_version, envelope->kind);
+    if (stem == "core.v1.ListOptions") {
+      // The fixture is from v1.35. Later versions also encode the empty shardSelector, field 15.
+      CHECK(OpenEnvelope(encoded).value().raw ==
+            absl::StrCat(envelope->raw, std::string("z\0", 2)));
+    } else {
+      CHECK(encoded == protobuf);
+    }
 
     const MessagePtr again = New(type);
     REQUIRE(DecodeProtobuf(envelope->raw, again.get()).ok());

@@ -96,26 +96,30 @@ const char kClaim[] = R"({"metadata": {"name": "c"}, "spec": {"devices": {"reque
 
 TEST_CASE("FieldsBehindGatesThatAreOffAreDropped") {
   SimServer api;
-  const auto claim = Made<resourcev1::ResourceClaim>(api, kClaim);
+  const auto claim = Made<resourcev1::ResourceClaim>(api, R"({"metadata": {"name": "c"}, "spec": {
+      "devices": {"requests": [{"name": "a", "exactly": {"deviceClassName": "x",
+      "tolerations": [{"operator": "Exists"}], "capacity": {"requests": {"m": "1"}},
+      "derivedAttributes": [{"name": "a.b/c", "expression": "1"}]}}]}}})");
   const auto& request = claim.spec().devices().requests(0).exactly();
-  CHECK(request.tolerations().empty());
-  CHECK_FALSE(request.has_capacity());
+  CHECK(request.derived_attributes().empty());
+  CHECK(request.tolerations_size() == 1);
+  CHECK(request.has_capacity());
   CHECK(request.count() == 1);
   const auto slice = Made<resourcev1::ResourceSlice>(api, R"({"metadata": {"name": "s"}, "spec": {
       "driver": "d", "nodeName": "n", "pool": {"name": "p", "resourceSliceCount": 1},
-      "sharedCounters": [{"name": "c"}], "devices": [{"name": "x", "allNodes": true,
+      "devices": [{"name": "x", "attributes": {"a": {"int": 1, "bools": [true]}},
+      "nodeAllocatableResources": {"cpu": {"overhead": {"perPod": "1"}}},
       "taints": [{"key": "a", "effect": "NoSchedule"}], "allowMultipleAllocations": true,
       "capacity": {"m": {"value": "1", "requestPolicy": {"default": "1"}}}}]}})");
   CHECK(slice.metadata().generation() == 1);
-  CHECK(slice.spec().shared_counters().empty());
   const resourcev1::Device& device = slice.spec().devices(0);
-  CHECK_FALSE(device.has_all_nodes());
-  CHECK(device.taints().empty());
-  CHECK_FALSE(device.has_allow_multiple_allocations());
-  CHECK_FALSE(device.capacity().at("m").has_request_policy());
+  CHECK(device.attributes().at("a").bools().empty());
+  CHECK(device.node_allocatable_resources().empty());
+  CHECK(device.taints_size() == 1);
+  CHECK(device.allow_multiple_allocations());
+  CHECK(device.capacity().at("m").has_request_policy());
   const auto refused = api.Create(Parsed<resourcev1::ResourceSlice>(R"({"metadata": {"name": "t"},
-      "spec": {"driver": "d", "pool": {"name": "p", "resourceSliceCount": 1},
-      "perDeviceNodeSelection": true}})"));
+      "spec": {"driver": "d", "pool": {"name": "p", "resourceSliceCount": 1}}})"));
   CHECK(absl::StrContains(Text(refused.status()), "spec: Required value: exactly one of"));
 }
 

@@ -174,10 +174,10 @@ TEST_CASE("AConfigurationReadsAsItWasWritten") {
   }
   CHECK(absl::IsDataLoss(DecodeConfig(bytes + "x").status()));
   CHECK(absl::IsDataLoss(DecodeConfig(std::string(1, '\0') + bytes.substr(1)).status()));
-  const absl::Status later = DecodeConfig("\x04" + bytes.substr(1)).status();
+  const absl::Status later = DecodeConfig("\x05" + bytes.substr(1)).status();
   CHECK(absl::IsFailedPrecondition(later));
   CHECK(later.message() ==
-        "the log of the cluster is of version 4, this program understands versions up to 3: start "
+        "the log of the cluster is of version 5, this program understands versions up to 4: start "
         "the newer program that the other members run");
   std::string huge = bytes;
   huge[1] = '\x7f';  // The number of voters.

@@ -503,7 +503,7 @@ TEST_CASE("AMemberOfAnotherVersionOrLookingForAnotherIsToldWhy") {
   const Frame refusal = later.Hear();
   CHECK(refusal.kind == FrameKind::kRefusal);
   CHECK(refusal.payload ==
-        "member 2 understands versions 4 to 5, member 1 versions 1 to 3: start member 1 with the "
+        "member 2 understands versions 5 to 6, member 1 versions 1 to 4: start member 1 with the "
         "newer program");
   CHECK(later.Ends());
   Impostor lost(a);
@@ -558,11 +558,11 @@ TEST_CASE("AMemberThatIsTooOldForTheLogIsRefusedBothWaysAndToldWhatToDo") {
   REQUIRE(c.Connects(1));
   a.On([&] { a.transport_->RequireVersion(2); });
   const std::string why =
-      "member 2 understands versions 1 to 1, member 1 versions 2 to 3 as the log of the cluster is "
+      "member 2 understands versions 1 to 1, member 1 versions 2 to 4 as the log of the cluster is "
       "of version 2: start member 2 with the newer program";
   CHECK(a.Says(why));
   CHECK(b.Says("it refuses this member: " + why));
-  CHECK(b.Says("member 1 understands versions 2 to 3, member 2 versions 1 to 1: start member 2"));
+  CHECK(b.Says("member 1 understands versions 2 to 4, member 2 versions 1 to 1: start member 2"));
   CHECK_FALSE(a.ConnectedTo(2));
   CHECK(c.ConnectedTo(1));
 }
