@@ -51,6 +51,8 @@ struct Mount {
   // or those at `image_path`. Only `linux/` supports it.
   std::string image = "";
   std::string image_path = "";
+  // mountPropagation: Bidirectional. `source` must be on a shared mount. Only `linux/` supports it.
+  bool propagate_to_host = false;
 };
 
 // A device node that a container gets and may open.

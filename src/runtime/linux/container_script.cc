@@ -205,6 +205,7 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
                      const ContainerPlace& place, const ImageStore& images, const Image& image,
                      Pids pids, std::vector<PlannedMount> mounts, const Script& after_pivot,
                      Script* script) {
+  OpenSharedMountSources(mounts, script);
   script->Step({"slave"});
   for (const PlannedMount& each : mounts) {
     if (!Rootless() || each.mount.volume.empty()) continue;

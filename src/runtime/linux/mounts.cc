@@ -114,11 +114,18 @@ absl::StatusOr<std::vector<PlannedMount>> PlanMounts(const PodSpec& pod,
   return out;
 }
 
+void OpenSharedMountSources(const std::vector<PlannedMount>& mounts, Script* script) {
+  for (size_t i = 0; i < mounts.size(); ++i) {
+    if (!mounts[i].mount.propagate_to_host) continue;
+    script->Step({"tree", absl::StrCat(i), mounts[i].mount.source, "1"});
+  }
+}
+
 void OpenMountSources(const std::vector<PlannedMount>& mounts, Script* script) {
   for (size_t i = 0; i < mounts.size(); ++i) {
     if (mounts[i].kind == PlannedMount::Kind::kPodShm) {
       script->Step({"pod-shm", absl::StrCat(i)});
-    } else if (!mounts[i].mount.source.empty()) {
+    } else if (!mounts[i].mount.source.empty() && !mounts[i].mount.propagate_to_host) {
       script->Step({"tree", absl::StrCat(i), mounts[i].mount.source, "1"});
     }
   }
@@ -139,8 +146,9 @@ void AttachMounts(const std::vector<PlannedMount>& mounts, Script* script) {
       script->Step({"mount", "tmpfs", mount.target, "tmpfs", absl::StrCat(MS_NOSUID | MS_NODEV),
                     absl::StrCat("mode=1777", size)});
     } else {
+      const char* const one_way = mount.propagate_from_host ? "1" : "0";
       script->Step({"attach", absl::StrCat(i), mount.target, mount.read_only ? "1" : "0",
-                    mount.propagate_from_host ? "1" : "0"});
+                    mount.propagate_to_host ? "2" : one_way});
     }
   }
 }

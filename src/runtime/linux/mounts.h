@@ -38,7 +38,10 @@ absl::StatusOr<std::vector<PlannedMount>> PlanMounts(const PodSpec& pod,
                                                      const Image& image, const std::string& dir,
                                                      bool with_defaults);
 
-// The steps that open the sources. They run before pivot_root, while host paths resolve.
+// The steps that open the sources of Bidirectional mounts. They run before the step "slave", while
+// the mounts of the new namespace are still peers of the host's (mount_namespaces(7)).
+void OpenSharedMountSources(const std::vector<PlannedMount>& mounts, Script* script);
+// The steps that open the other sources. They run before pivot_root, while host paths resolve.
 void OpenMountSources(const std::vector<PlannedMount>& mounts, Script* script);
 // The steps that give image volumes their content. They run while the image is the only mount.
 void FillImageVolumes(const std::vector<PlannedMount>& mounts, Script* script);

@@ -253,11 +253,13 @@ static int open_target(const char* wanted, int directory) {
 
 /* attach SLOT TARGET READ_ONLY PROPAGATION: puts it into the new root, where every name, and every
  * link on the way, is the container's own. What it may do is settled before, for another container
- * with the same volume may change where TARGET leads at any time. */
+ * with the same volume may change where TARGET leads at any time. PROPAGATION is 0 for
+ * private, 1 for slave, and 2 to stay a peer of the source; older shims read 2 as 0. */
 static int do_attach(char** w) {
   int slot = atoi(w[0]);
   struct mount_attr attributes = {.attr_set = w[2][0] == '1' ? MOUNT_ATTR_RDONLY : 0,
                                   .propagation = w[3][0] == '1' ? MS_SLAVE : MS_PRIVATE};
+  if (w[3][0] == '2') attributes.propagation = MS_SHARED;
   if (syscall(SYS_mount_setattr, trees[slot], "", AT_EMPTY_PATH | AT_RECURSIVE, &attributes,
               sizeof attributes) != 0) {
     return fail(w[1]);
