@@ -4,6 +4,8 @@
 #   sh tests/isolated.sh COMMAND [ARGUMENT...]
 set -eu
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+# Keeps servers and workers out of the machine's /var/log and /var/lib/kubelet.
+export SKIFF_HOST_PATHS=private
 if [ "$(id -u)" = 0 ]; then
   exec unshare --net sh -ec 'ip link set lo up; exec "$@"' sh "$@"
 fi

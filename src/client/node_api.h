@@ -53,6 +53,7 @@ using skiff::ProcessStarted;
 enum class PortSide { kLocalhost, kAddress };
 
 using StatsCallback = std::function<void(absl::StatusOr<NodeStats>)>;
+using ReportCallback = std::function<void(absl::StatusOr<std::string>)>;
 
 class NodeApi {
  public:
@@ -97,6 +98,12 @@ class NodeApi {
     reply_on->Post([done = std::move(done)] {
       done(absl::UnimplementedError("this node reports no resource usage"));
     });
+  }
+
+  // Returns the body of one of the kubelet's read-only paths (node_reports.h). kNotFound: the node
+  // has no such path. A node that stops may never answer.
+  virtual void ReadReport(const std::string& /*path*/, Executor* reply_on, ReportCallback done) {
+    reply_on->Post([done = std::move(done)] { done(absl::NotFoundError("404 page not found")); });
   }
 };
 

@@ -553,6 +553,7 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
       Rootless() && !places.files_dir.empty() && context_.NetworkOf(*pod.runtime) == nullptr;
   places.local_path_dir = LocalPathDir(options_.state_dir);
   places.log_dir = absl::StrCat(options_.state_dir, "/logs/", uid);
+  if (!places.volumes_dir.empty()) places.host_paths = options_.host_paths.get();
   places.node_name = options_.name;
   places.pod_ip = pod.ip;
   places.host_ip = options_.host_ip;

@@ -4,6 +4,7 @@
 // Threads: the node's event loop.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <map>
@@ -41,6 +42,8 @@ struct PodRecord {
   bool awaits_admission = false;  // LimitationReporter keeps the pod from being synced.
   Executor::TimerId wake = 0;
   std::map<std::string, bool> ready;  // The results of readiness probes, by container.
+  // How often probes have ended so, by container, probe type and result.
+  std::map<std::array<std::string, 3>, int64_t> probe_counts;
   // By container, until it starts. Dropping one cancels it.
   std::map<std::string, std::shared_ptr<ImagePull>> pulls;
   std::map<std::string, int> seen_ends;  // By container: the last attempt whose exit was counted.

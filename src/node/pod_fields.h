@@ -14,6 +14,8 @@
 
 namespace skiff::node {
 
+class HostPaths;
+
 // What a pod refers to, fetched beforehand: "configmaps/NAME", "secrets/NAME" -> the object; null
 // if it does not exist. And its tokens: see pod_token.h.
 using References = std::map<std::string, api::ObjectPtr>;
@@ -25,7 +27,8 @@ struct PodPlaces {
   std::string volumes_dir;     // Of this pod; empty: simulated, nothing is made.
   std::string local_path_dir;  // Holds the node's local-path volumes.
   std::string log_dir;
-  std::string files_dir;  // For its hosts, hostname and resolv.conf; empty: it gets none.
+  HostPaths* host_paths = nullptr;  // Null: hostPath volumes are not mapped.
+  std::string files_dir;            // For its hosts, hostname and resolv.conf; empty: it gets none.
   std::string node_name;
   std::string pod_ip;
   std::string host_ip;

@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
+#include "node/host_path_mounts.h"
 #include "node/pids_limit.h"
 #include "node/pod_disk.h"
 #include "node/pod_env.h"
@@ -108,7 +109,7 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
     }
     out->mounts.push_back(std::move(to));
   }
-  return absl::OkStatus();
+  return AddHostPathMounts(container, volumes, places, out);
 }
 
 // Creates the mount point of `child` in the directory of `parent`, if it lies below that mount.

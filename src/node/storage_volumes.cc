@@ -169,10 +169,7 @@ absl::StatusOr<std::string> SetUpStorageVolume(const corev1::Pod& pod, const cor
   const corev1::PersistentVolumeSource& source = bound.spec().persistent_volume_source();
   // As in Kubernetes, fsGroup changes neither NFS exports nor hostPath directories.
   if (source.has_nfs()) return SetUpNfs(source.nfs(), objects, dir);
-  if (source.has_host_path()) {
-    SKIFF_RETURN_IF_ERROR(CheckHostPath(source.host_path()));
-    return source.host_path().path();
-  }
+  if (source.has_host_path()) return SetUpHostPath(source.host_path(), places);
   if (source.has_local()) {
     dir = source.local().path();
     SKIFF_RETURN_IF_ERROR(Annotate(CheckDirectoryResponds(dir), "local volume"));

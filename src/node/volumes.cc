@@ -22,6 +22,7 @@
 #include "base/user_namespace.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "node/certificate_files.h"
+#include "node/host_paths.h"
 #include "node/mounts.h"
 #include "node/pod_disk.h"
 #include "node/pod_token.h"
@@ -284,10 +285,7 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
     return absl::InvalidArgumentError(
         "pods of runtimeClassName process cannot mount an image: use runtimeClassName linux");
   }
-  if (source.has_host_path()) {
-    SKIFF_RETURN_IF_ERROR(CheckHostPath(source.host_path()));
-    return source.host_path().path();
-  }
+  if (source.has_host_path()) return SetUpHostPath(source.host_path(), in.places);
   if (source.has_empty_dir()) {
     std::string place = dir;
     if (source.empty_dir().medium().empty()) {
@@ -391,8 +389,12 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
   return out;
 }
 
-absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source) {
-  const std::string& path = source.path();
+absl::StatusOr<std::string> SetUpHostPath(const corev1::HostPathVolumeSource& source,
+                                          const PodPlaces& places) {
+  std::string path = source.path();
+  if (places.host_paths != nullptr) {
+    SKIFF_ASSIGN_OR_RETURN(path, places.host_paths->Resolve(path));
+  }
   const std::string& type = source.type();
   std::error_code error;
   if (type.empty() || type == "DirectoryOrCreate") {
@@ -431,7 +433,7 @@ absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source) {
           absl::StrCat("hostPath type check failed: ", path, " is not a ", kind.name));
     }
   }
-  return absl::OkStatus();
+  return path;
 }
 
 absl::Status MakeVolumesDir(const std::string& dir) { return MakeDir(dir, 0700); }

@@ -30,8 +30,9 @@ absl::Status MakeVolumesDir(const std::string& dir);
 
 bool IsMountFailure(const absl::Status& status);
 
-// Creates the path if its type asks for that, and checks that it has that type.
-absl::Status CheckHostPath(const corev1::HostPathVolumeSource& source);
+// Returns the real path (host_paths.h). Creates it if its type asks for that, and checks the type.
+absl::StatusOr<std::string> SetUpHostPath(const corev1::HostPathVolumeSource& source,
+                                          const PodPlaces& places);
 
 // Brings those volumes that follow an object up to date. Volumes that cannot be (their object is
 // gone) stay as they are; the error is the first one's.

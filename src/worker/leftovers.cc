@@ -16,6 +16,7 @@
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
 #include "network/node_namespace.h"
+#include "node/host_paths.h"
 #include "node/mounts.h"
 #include "runtime/linux/cgroup.h"
 #include "runtime/linux/records.h"
@@ -153,6 +154,7 @@ absl::StatusOr<int> RemoveLeftovers(const std::string& data_dir) {
   }
   for (const Path& node : Subdirectories(data_dir + "/nodes")) {
     result.Update(UnmountPodVolumes(node));
+    node::ReleaseHostPaths(node);
   }
   if (const auto stand_in = RootlessNetwork::Adopt(data_dir + "/rootless-network")) {
     if (!is_copy) stand_in->Remove();

@@ -119,6 +119,7 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   SKIFF_RETURN_IF_ERROR(OpenRuntimes(index, *kubelet, &parts));
   kubelet->runtimes["linux"] = parts.containers.get();
   kubelet->runtimes["process"] = parts.processes.get();
+  kubelet->cgroup = parts.cgroup;
   kubelet->missing_features = parts.containers->MissingFeatures();
   if (rootless_ != nullptr) {
     for (MissingFeature& one : rootless_->MissingFeatures()) {

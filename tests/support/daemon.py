@@ -14,6 +14,8 @@ from support.waiting import PATIENCE
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIFF = os.path.abspath(os.environ.get("SKIFF_BINARY", ROOT / "build/skiff"))
 BUILD = pathlib.Path(SKIFF).parent
+# Keeps servers and workers out of the machine's /var/log and /var/lib/kubelet.
+os.environ.setdefault("SKIFF_HOST_PATHS", "private")
 
 
 def temporary_directory(cleanup):

@@ -13,6 +13,7 @@
 #include "cluster/nodes/images.h"
 #include "cluster/nodes/inherited_pod_cidr.h"
 #include "cluster/nodes/pod_network.h"
+#include "node/host_paths.h"
 #include "worker/leftovers.h"
 #include "worker/machine.h"
 
@@ -174,6 +175,9 @@ absl::Status LocalNodes::Add(int index) {
     }
     SKIFF_RETURN_IF_ERROR(machine_->AddNode(&node));
     node.image_pullers["linux"] = puller_.get();
+    const bool server_or_worker = !options_.prefix.empty() || !options_.worker_name.empty();
+    node.host_paths = std::make_shared<node::HostPaths>(
+        node.state_dir, server_or_worker && options_.count == 1, Logger(sink_, node.name));
   } else {
     one.simulated_network = std::make_unique<network::SimulatedNetwork>(node.pod_cidr);
   }
