@@ -139,6 +139,7 @@ void Node::StartOnLoop() {
   pods_informer_.Start();
   evictor_.CheckPressureLater();
   limitations_.Start();
+  plugins_.Start();
   if (options_.memory.has_value()) node_status_.Resume(*options_.memory);
 }
 
@@ -576,6 +577,7 @@ void Node::Halt() {
   volumes_.Stop();
   probes_.Stop();
   limitations_.Stop();
+  plugins_.Stop();
   for (auto& [uid, pod] : pods_) {
     CancelTimers(*pod);
     pod->pulls.clear();

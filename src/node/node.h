@@ -26,6 +26,7 @@
 #include "node/logs.h"
 #include "node/node_context.h"
 #include "node/node_status.h"
+#include "node/plugins/plugin_registry.h"
 #include "node/pod_probes.h"
 #include "node/pod_shutdown.h"
 #include "node/pod_spec.h"
@@ -232,6 +233,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   // The parts come before the pools, whose threads may use them until they are joined.
   const NodeContext context_{options_,       client_, loop_, logger_,  events_,
                              node_informer_, pods_,   *this, running_, alive_};
+  PluginRegistry plugins_{context_, uv_loop_};
   PodVolumes volumes_{context_, &hooks_pool_};
   PodProbes probes_{context_, &probes_pool_};
   ContainerLogs logs_{context_, pods_informer_, uv_loop_, &pool_};
