@@ -57,11 +57,25 @@ struct Mount {
 
 // A device node that a container gets and may open.
 struct Device {
-  std::string path;   // In the container, below /dev.
+  std::string path;   // In the container.
   uint32_t mode = 0;  // As st_mode: the type and the permissions.
   uint64_t number = 0;
   uint32_t uid = 0;
   uint32_t gid = 0;
+  std::string host_path = "";  // Mounted instead when Skiff runs without root; empty: `path`.
+  bool readable = true;
+  bool writable = true;
+};
+
+// A program that prepares a container, as the OCI runtime specification defines it.
+struct OciHook {
+  // False: a program of the host, which runs before the container's root changes. True: a program
+  // of the container, which runs with the container's privileges just before its command.
+  bool in_container = false;
+  std::string path;
+  std::vector<std::string> args;  // With argv[0].
+  std::vector<std::string> env;   // "NAME=VALUE"
+  int64_t timeout_seconds = 0;    // 0: the runtime's limit.
 };
 
 struct PodSpec {
@@ -127,6 +141,7 @@ struct ContainerSpec {
   bool message_from_log = false;  // Where it fails and leaves no message, what it said last is one.
   std::vector<Device> devices;    // Only `linux/` uses them.
   ContainerFiles files;           // Only runtimes with shims use them.
+  std::vector<OciHook> hooks;     // Only `linux/` runs them.
 };
 
 enum class ContainerPhase { kCreated, kRunning, kExited };
