@@ -163,7 +163,8 @@ absl::StatusOr<runtime::Device> InspectDevice(const DeviceFile& file) {
     return absl::InvalidArgumentError(absl::StrCat(
         file.host_path, " is not a character or block device; list other files under mounts"));
   }
-  return runtime::Device{file.container_path, info.st_mode, info.st_rdev, info.st_uid, info.st_gid};
+  return runtime::Device{file.container_path, info.st_mode, info.st_rdev,
+                         info.st_uid,         info.st_gid,  file.host_path};
 }
 
 }  // namespace skiff::node

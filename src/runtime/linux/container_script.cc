@@ -17,6 +17,7 @@
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/capabilities.h"
+#include "runtime/linux/hook_steps.h"
 #include "runtime/linux/image_mounts.h"
 #include "runtime/linux/input_steps.h"
 #include "runtime/linux/mount_points.h"
@@ -204,13 +205,14 @@ absl::Status OpenPodInputs(const PodSpec& pod, const ContainerSpec& container,
 absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
                      const ContainerPlace& place, const ImageStore& images, const Image& image,
                      Pids pids, std::vector<PlannedMount> mounts, const Script& after_pivot,
-                     Script* script) {
+                     const HookSteps& hooks, Script* script) {
   OpenSharedMountSources(mounts, script);
   script->Step({"slave"});
   for (const PlannedMount& each : mounts) {
     if (!Rootless() || each.mount.volume.empty()) continue;
     SKIFF_RETURN_IF_ERROR(AddRecordedMountFlags(each.mount.source, script));
   }
+  script->Append(hooks.before_root.bytes());
   std::set<std::string> mapped_layers;
   std::set<std::string>* const id_mapped = pod.user_namespace ? &mapped_layers : nullptr;
   SKIFF_RETURN_IF_ERROR(AddImageMounts(images, place.dir, id_mapped, &mounts, script));
@@ -245,6 +247,7 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
   // Such a pod acts as the host's user, whose keyrings this file lists.
   if (unmasked && !container.privileged && Rootless()) script->Step({"mask", "/proc/keys"});
   AttachMounts(mounts, script);
+  script->Append(hooks.after_mounts.bytes());
   return absl::OkStatus();
 }
 
@@ -338,8 +341,9 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   }
   Script inputs;
   SKIFF_RETURN_IF_ERROR(PlaceImageInputs(container, place, cwd, user, &inputs));
+  SKIFF_ASSIGN_OR_RETURN(const HookSteps hooks, HookSteps::Prepare(pod, container, place));
   SKIFF_RETURN_IF_ERROR(AddRoot(pod, container, place, images, image, launch.pids, mounts,
-                                pod.user_namespace ? Script() : inputs,
+                                pod.user_namespace ? Script() : inputs, hooks,
                                 pod.user_namespace ? &launch.root_script : &script));
   // In a user namespace, the container's own process writes them, with the pod's IDs.
   if (pod.user_namespace) script.Append(inputs.bytes());
@@ -359,7 +363,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
                             ? AddRootlessRights(container, user, mask, place, &launch.program)
                             : AddRights(container, user, mask, place.filters, &launch.program));
   AddEnvironment(Environment(pod, container, image, user), &launch.program);
-  script.Append(launch.program.bytes());
+  script.Append(launch.program.bytes()).Append(hooks.before_exec.bytes());
   AddArguments(Argv(container, image), &script);
   return launch;
 }

@@ -20,8 +20,9 @@ namespace skiff::runtime {
 // The pod's record names the version; a record without one means 1. Version 2 adds the steps
 // pod-shm, image-volume, node and console, version 3 overlay-dev, and version 4 setns-after-fork.
 // Version 5 reserves space for records, answers the order "records" and rotates logs.
+// Version 6 adds the steps of head/hooks.c.
 // The steps of head/pod_root.c are for pods with a user namespace, whose shims all know them.
-inline constexpr int kShimVersion = 5;
+inline constexpr int kShimVersion = 6;
 
 // What both kinds of container need to know of their place.
 struct ContainerPlace {

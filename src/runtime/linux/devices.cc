@@ -23,6 +23,7 @@ struct AllowedDevice {
   int major;
   int minor;
   int type = BPF_DEVCG_DEV_CHAR;
+  int only_access = 0;  // BPF_DEVCG_ACC_READ or BPF_DEVCG_ACC_WRITE; 0 allows both.
 };
 constexpr AllowedDevice kOpen[] = {
     {1, 3},   {1, 5}, {1, 7},           {1, 8}, {1, 9},  // null zero full random urandom
@@ -70,13 +71,17 @@ std::vector<bpf_insn> Program(const std::vector<Device>& assigned) {
   };
   std::vector<AllowedDevice> allowed(std::begin(kOpen), std::end(kOpen));
   for (const Device& device : assigned) {
+    if (!device.readable && !device.writable) continue;
+    const int one_access = device.readable ? BPF_DEVCG_ACC_READ : BPF_DEVCG_ACC_WRITE;
     allowed.push_back({static_cast<int>(gnu_dev_major(device.number)),
                        static_cast<int>(gnu_dev_minor(device.number)),
-                       S_ISBLK(device.mode) ? BPF_DEVCG_DEV_BLOCK : BPF_DEVCG_DEV_CHAR});
+                       S_ISBLK(device.mode) ? BPF_DEVCG_DEV_BLOCK : BPF_DEVCG_DEV_CHAR,
+                       device.readable && device.writable ? 0 : one_access});
   }
   for (const AllowedDevice& device : allowed) {
     const bool minor = device.minor != kAnyMinor;
     const int rest = minor ? 1 : 0;
+    if (device.only_access != 0) out.push_back(SkipUnless(3, device.only_access << 16, 4 + rest));
     out.push_back(SkipUnless(2, device.type, 3 + rest));
     out.push_back(SkipUnless(4, device.major, 2 + rest));
     if (minor) out.push_back(SkipUnless(5, device.minor, 2));

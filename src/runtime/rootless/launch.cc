@@ -22,14 +22,16 @@ namespace {
 
 constexpr unsigned long kRootlessMountFlags = MS_NOSUID | MS_NODEV | MS_NOEXEC;
 
-// The device files of a container, which are bind mounts of the host's.
-std::vector<std::string> BoundDevices(const ContainerSpec& container) {
-  std::vector<std::string> out;
+// The device files of a container, which are bind mounts of the host's: source and target.
+std::vector<std::pair<std::string, std::string>> BoundDevices(const ContainerSpec& container) {
+  std::vector<std::pair<std::string, std::string>> out;
   for (const char* name : {"null", "zero", "full", "random", "urandom", "tty"}) {
-    std::string path = absl::StrCat("/dev/", name);
-    if (access(path.c_str(), F_OK) == 0) out.push_back(std::move(path));
+    const std::string path = absl::StrCat("/dev/", name);
+    if (access(path.c_str(), F_OK) == 0) out.emplace_back(path, path);
   }
-  for (const Device& device : container.devices) out.push_back(device.path);
+  for (const Device& device : container.devices) {
+    out.emplace_back(device.host_path.empty() ? device.path : device.host_path, device.path);
+  }
   return out;
 }
 
@@ -88,8 +90,8 @@ void OpenRootlessKernelMounts(const ContainerSpec& container, Pids pids, size_t 
   }
   script->Step({"tree", absl::StrCat(slot++), "/proc", "1"});
   script->Step({"tree", absl::StrCat(slot++), "/sys", "1"});
-  for (const std::string& path : BoundDevices(container)) {
-    script->Step({"tree", absl::StrCat(slot++), path, "1"});
+  for (const auto& [source, target] : BoundDevices(container)) {
+    script->Step({"tree", absl::StrCat(slot++), source, "1"});
   }
 }
 
@@ -109,8 +111,8 @@ void AttachRootlessKernelMounts(const PodSpec& pod, const ContainerSpec& contain
                   absl::StrCat(kRootlessMountFlags | MS_RDONLY), ""});
   }
   script->Step({"mount", "tmpfs", "/dev", "tmpfs", absl::StrCat(MS_NOSUID), "mode=755,size=64m"});
-  for (const std::string& path : BoundDevices(container)) {
-    script->Step({"attach", absl::StrCat(slot++), path, "0", "0"});
+  for (const auto& [source, target] : BoundDevices(container)) {
+    script->Step({"attach", absl::StrCat(slot++), target, "0", "0"});
   }
   script->Step(
       {"mount", "devpts", "/dev/pts", "devpts", absl::StrCat(MS_NOSUID | MS_NOEXEC),

@@ -29,6 +29,7 @@
 
 #include "exec_error.h"
 #include "head.h"
+#include "hooks.h"
 #include "inputs.h"
 #include "pod_users.h"
 
@@ -293,7 +294,14 @@ static int do_device(char** w) {
 /* node PATH MODE MAJOR-MINOR UID GID: a device node, unless PATH exists. */
 static int do_node(char** w) {
   mode_t mode = (mode_t)strtoul(w[1], NULL, 10);
+  /* Outside /dev, the image may have put a link on the way. */
   if (make_directories(w[0], 0) != 0) return -1;
+  char* slash = strrchr(w[0], '/');
+  *slash = '\0';
+  int parent = open_inside(slash == w[0] ? "/" : w[0], O_PATH | O_DIRECTORY, 0);
+  *slash = '/';
+  if (parent < 0) return fail(w[0]);
+  close(parent);
   if (mknod(w[0], mode, (dev_t)strtoull(w[2], NULL, 10)) != 0) {
     return errno == EEXIST ? 0 : fail(w[0]);
   }
@@ -718,6 +726,7 @@ static int execute(struct step* s) {
   }
   if (strcmp(op, "exec") == 0 && n == 0) return do_exec();
   if (strncmp(op, "input-", 6) == 0) return execute_input_step(op, w, n, problem, sizeof problem);
+  if (strncmp(op, "hook-", 5) == 0) return execute_hook_step(op, w, n, problem, sizeof problem);
   return execute_file_system_step(op, w, n);
 }
 
