@@ -150,6 +150,8 @@ Discovery::Discovery(std::vector<CustomDefinitionPtr> custom,
   for (const CustomVersion* version : versions) add(version->served_as);
   if (aggregated_ != nullptr) {
     for (const auto& api : *aggregated_) {
+      // The built-in API stands in for a server that is starting or has failed.
+      if (!api->available && !fallback.empty() && api->group == fallback.front().group) continue;
       // What is served here never leaves.
       Version* const version = VersionOf(api->group, api->version);
       if (version->resources.empty()) version->elsewhere = api.get();

@@ -15,6 +15,8 @@ void QueryMetricsApi(Server* server, const client::MetricsQuery& query,
   const std::shared_ptr<const AggregatedApis> adapters = server->aggregated();
   if (adapters != nullptr && server->metrics_collector() != nullptr) {
     for (const auto& adapter : *adapters) {
+      if (!adapter->available && IsResourceMetricsApi(*query.api) && ServesMetrics(*server))
+        continue;
       client::MetricsQuery forwarded = query;
       if (IsResourceMetricsApi(*query.api) && adapter->version == kResourceMetricsV1Api.version) {
         forwarded.api = &kResourceMetricsV1Api;
