@@ -68,6 +68,8 @@ bool FillLeaf(X509* certificate, X509* issuer, EVP_PKEY* key, const LeafCertific
          AddLeafExtension(certificate, issuer, NID_key_usage, "critical,digitalSignature") &&
          AddLeafExtension(certificate, issuer, NID_ext_key_usage,
                           server ? "serverAuth" : "clientAuth") &&
+         (leaf.ip_address.empty() || AddLeafExtension(certificate, issuer, NID_subject_alt_name,
+                                                      ("IP:" + leaf.ip_address).c_str())) &&
          AddLeafExtension(certificate, issuer, NID_authority_key_identifier, "keyid:always");
 }
 

@@ -30,6 +30,7 @@ struct LeafCertificate {
   std::vector<std::string> organizations;
   Usage usage = Usage::kClient;
   absl::Time not_after;
+  std::string ip_address;  // Its subject alternative name, if it is not empty.
 };
 
 // Returns a certificate in PEM. It is valid from 1970, so that a slow clock does not reject it.

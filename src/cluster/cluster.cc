@@ -35,6 +35,7 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   if (nodes_ != nullptr && stop_pods) nodes_->StopPodsOnce();
   admin_.reset();
   if (api_threads_ != nullptr) api_threads_->Close();
+  if (kubelet_ports_ != nullptr) kubelet_ports_->Close();
   if (member_kubelet_ != nullptr) member_kubelet_->Close();
   StopControllers();
   if (test_api_ != nullptr) test_api_->Stop();
@@ -45,6 +46,7 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   if (api_threads_ != nullptr) api_threads_->Stop();
   harness_.reset();
   worker_routes_.reset();
+  kubelet_ports_.reset();
   member_kubelet_.reset();
   nodes_.reset();
   if (hosted_loop_ != nullptr) hosted_loop_->Stop();

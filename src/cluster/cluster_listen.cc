@@ -65,6 +65,10 @@ absl::Status LocalCluster::Listen() {
   for (UniqueFd& inside : in_pods) {
     SKIFF_RETURN_IF_ERROR(api_threads_->ListenOn(std::move(inside)));
   }
+  if (kubelet_ports_ != nullptr) {
+    SKIFF_RETURN_IF_ERROR(kubelet_ports_->Serve(front_->uv(), nodes_.get(), authority_, *access_,
+                                                &control_plane_->server()));
+  }
   if (group_ == nullptr) {
     ServeBy(0, bound->address, control_plane_.get());
   } else {

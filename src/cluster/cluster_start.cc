@@ -296,6 +296,11 @@ absl::Status LocalCluster::StartNodes(LocalNodesOptions nodes) {
     nodes.cluster_images =
         ImagesOfOtherMembers(&control_plane_->server(), identity_->name, authority_);
   }
+  if (api_in_pods_ && control_plane_ != nullptr && virtual_time_ == nullptr) {
+    kubelet_ports_ = std::make_unique<KubeletPorts>(member_kubelet_.get(), nodes.reached_at,
+                                                    Logger(sink_, "node"));
+    nodes.kubelet_port = [this](const auto& node) { return kubelet_ports_->Assign(node); };
+  }
   SKIFF_ASSIGN_OR_RETURN(
       nodes_, LocalNodes::Start(std::move(nodes), Served(), loops_.get(), sink_, &metrics_));
   if (control_plane_ != nullptr && !authority_.key_pem.empty()) {

@@ -34,6 +34,7 @@
 #include "cluster/serving/api_listen.h"
 #include "cluster/serving/api_overrides.h"
 #include "cluster/serving/api_threads.h"
+#include "cluster/serving/kubelet_ports.h"
 #include "cluster/workers/cluster_nodes.h"
 #include "cluster/workers/member_kubelet.h"
 #include "cluster/workers/worker_routes.h"
@@ -295,7 +296,8 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   std::unique_ptr<HostedControllers> controllers_;
   std::unique_ptr<LocalNodes> nodes_;
   std::unique_ptr<MemberKubelet> member_kubelet_;
-  std::unique_ptr<ClusterNodes> all_nodes_;  // Null if no other process can have nodes.
+  std::unique_ptr<KubeletPorts> kubelet_ports_;  // Null unless the API is served with TLS.
+  std::unique_ptr<ClusterNodes> all_nodes_;      // Null if no other process can have nodes.
   std::unique_ptr<WorkerRoutes> worker_routes_;
   std::unique_ptr<ImageService> images_;
   std::unique_ptr<ImageRoutes> image_routes_;

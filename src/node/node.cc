@@ -82,7 +82,8 @@ Node::Node(NodeOptions options, client::Client* client, Executor* loop, UvExecut
       events_(client, loop, "kubelet", "kubelet", options_.name),
       pods_informer_(client, loop, api::ResourceOf<corev1::Pod>(), OfNode(options_.name)),
       node_informer_(client, loop, api::ResourceOf<corev1::Node>(), ByName(options_.name)),
-      pod_status_(context_, metrics) {}
+      pod_status_(context_, metrics),
+      reports_(context_, this, &hooks_pool_, metrics) {}
 
 Node::~Node() {
   *alive_ = false;
@@ -255,6 +256,7 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     // The view is complete: what it does not have is nobody's.
     RetainAddresses();
     RemoveForgottenVolumes();
+    log_links_.Start();
     std::vector<std::string> orphans;
     for (const auto& [uid, pod] : pods_) {
       if (pod->object == nullptr) orphans.push_back(uid);
@@ -472,6 +474,7 @@ void Node::CountEnds(Pod& pod) {
 void Node::Sync(const std::string& uid) {
   const PodPtr pod = Find(uid);
   if (pod != nullptr) logs_.EndFollowers(uid, *pod);
+  if (pod != nullptr) log_links_.Update(uid, *pod);
   if (pod == nullptr || !running_ || pod->busy) return;  // At its end the action comes back here.
   if (pod->awaits_admission && pod->object != nullptr &&
       !pod->object->meta().has_deletion_timestamp()) {

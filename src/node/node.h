@@ -23,6 +23,7 @@
 #include "client/node_api.h"
 #include "node/evictor.h"
 #include "node/limitation_reporter.h"
+#include "node/log_links.h"
 #include "node/logs.h"
 #include "node/node_context.h"
 #include "node/node_status.h"
@@ -32,6 +33,7 @@
 #include "node/pod_spec.h"
 #include "node/pod_status_writer.h"
 #include "node/pod_volumes.h"
+#include "node/report_reader.h"
 
 namespace skiff::node {
 
@@ -94,6 +96,8 @@ class Node final : public client::NodeApi, private PodWorkers {
                        const std::string& container, const std::string& layer, Executor* reply_on,
                        ProcessSink sink, ProcessStarted started) override;
   void ReadStats(Executor* reply_on, client::StatsCallback done) override;
+  void ReadReport(const std::string& path, Executor* reply_on,
+                  client::ReportCallback done) override;
 
  private:
   using Pod = PodRecord;
@@ -237,8 +241,10 @@ class Node final : public client::NodeApi, private PodWorkers {
   PodVolumes volumes_{context_, &hooks_pool_};
   PodProbes probes_{context_, &probes_pool_};
   ContainerLogs logs_{context_, pods_informer_, uv_loop_, &pool_};
+  LogLinks log_links_{context_, &pool_};
   Evictor evictor_{context_, &pool_, &hooks_pool_, [this] { node_status_.ReportAgain(); }};
   PodStatusWriter pod_status_;
+  ReportReader reports_;
   NodeStatusWriter node_status_{context_, evictor_, [this] { OnHeartbeat(); }};
   LimitationReporter limitations_{context_};
   PodShutdown shutdown_{context_};

@@ -1,4 +1,4 @@
-// Node's answer to a request for its resource usage (stats_sampler.h).
+// Node's answers to requests for its resource usage (stats_sampler.h) and its reports.
 #include "node/node.h"
 #include "node/stats_sampler.h"
 
@@ -18,6 +18,15 @@ void Node::ReadStats(Executor* reply_on, client::StatsCallback done) {
     }
     sampler_->Read([reply_on, done](const absl::StatusOr<client::NodeStats>& stats) {
       reply_on->Post([done, stats]() mutable { done(std::move(stats)); });
+    });
+  });
+}
+
+void Node::ReadReport(const std::string& path, Executor* reply_on, client::ReportCallback done) {
+  loop_->Post([this, alive = alive_, path, reply_on, done = std::move(done)] {
+    if (!*alive) return;
+    reports_.Read(path, [reply_on, done](absl::StatusOr<std::string> body) {
+      reply_on->Post([done, body = std::move(body)]() mutable { done(std::move(body)); });
     });
   });
 }

@@ -149,6 +149,10 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
     added->set_type(type);
     added->set_address(address);
   }
+  status->clear_daemon_endpoints();
+  if (options.kubelet_port != 0) {
+    status->mutable_daemon_endpoints()->mutable_kubelet_endpoint()->set_port(options.kubelet_port);
+  }
   *status->mutable_node_info() = SystemInfo();
   DescribeRuntimes(options, status);
   status->clear_declared_features();

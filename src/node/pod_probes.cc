@@ -119,6 +119,9 @@ void PodProbes::StartProber(const std::string& uid, PodRecord& pod, const std::s
   listener.opinion = [this, uid, name, kind, grace](bool healthy, const std::string&) {
     OnOpinion(uid, name, kind, grace, healthy);
   };
+  listener.counted = [this, uid, name, kind](const char* result) {
+    if (const PodRecordPtr now = node_.Find(uid)) ++now->probe_counts[{name, NameOf(kind), result}];
+  };
   const auto warn = [this, uid, name, kind](const std::string& why) {
     if (const PodRecordPtr now = node_.Find(uid)) {
       node_.RecordEvent(*now, "Warning", "ProbeWarning",

@@ -60,6 +60,10 @@ void Prober::Ask() {
 
 void Prober::OnAnswer(const absl::Status& answer) {
   const std::string why(answer.message());
+  if (listener_.counted && (answer.ok() || counts_)) {
+    const char* const failure = absl::IsFailedPrecondition(answer) ? "unknown" : "failed";
+    listener_.counted(answer.ok() ? "successful" : failure);
+  }
   if (absl::IsFailedPrecondition(answer)) {
     Schedule(std::max(due_ - loop_->clock().Monotonic(), absl::ZeroDuration()));
     if (counts_ && listener_.errored) listener_.errored(why);

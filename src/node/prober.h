@@ -25,6 +25,7 @@ class Prober {
     std::function<void(const std::string& why)> failed;                 // A failure that counts.
     std::function<void(const std::string& why)> errored;                // It could not be asked.
     std::function<void(bool healthy, const std::string& why)> opinion;  // A threshold was reached.
+    std::function<void(const char* result)> counted;  // "successful", "failed" or "unknown".
   };
   // `age`: for how long the container has run; initialDelaySeconds counts from its start.
   Prober(Executor* loop, WorkPool* pool, ProbeKind kind, corev1::Probe probe, absl::Duration age,

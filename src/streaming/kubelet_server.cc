@@ -1,5 +1,10 @@
 #include "streaming/kubelet_server.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <array>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -10,12 +15,12 @@
 #include "client/remote/worker_protocol.h"
 #include "http/bind.h"
 #include "streaming/channel.h"
+#include "streaming/client_hello.h"
 #include "streaming/node_request.h"
 
 namespace skiff::streaming {
 namespace {
 
-constexpr int kStandardKubeletPort = 10250;
 // An exec command is in the request line, and percent-encoding can triple what the API accepted.
 constexpr size_t kKubeletHeaderBytes = 256 << 10;
 
@@ -42,6 +47,11 @@ class ServedStream final : public http::DuplexUser,
     }
     if (request.kind == NodeRequest::Kind::kLogs) return OpenLogs(node, request);
     if (request.kind == NodeRequest::Kind::kStats) return SendStats(node);
+    if (request.kind == NodeRequest::Kind::kReport) {
+      return node->ReadReport(
+          request.report, loop_,
+          [self](const absl::StatusOr<std::string>& body) { self->SendWhole(body); });
+    }
     ProcessSink sink;
     sink.on_output = [self](Output from, const std::string& data) {
       self->SendData(from == Output::kStderr ? FrameType::kErrorData : FrameType::kData, data);
@@ -86,11 +96,16 @@ class ServedStream final : public http::DuplexUser,
   void SendStats(client::NodeApi* node) {
     node->ReadStats(loop_, [self = shared_from_this()](absl::StatusOr<client::NodeStats> stats) {
       if (!stats.ok()) return self->End(stats.status());
-      if (self->released_) return;
-      self->channel_->Send(FrameType::kStarted);
-      self->channel_->Send(FrameType::kData, client::SummaryJson(*stats));
-      self->End(0);
+      self->SendWhole(client::SummaryJson(*stats));
     });
+  }
+
+  void SendWhole(const absl::StatusOr<std::string>& body) {
+    if (!body.ok()) return End(body.status());
+    if (released_) return;
+    channel_->Send(FrameType::kStarted);
+    channel_->Send(FrameType::kData, *body);
+    End(0);
   }
 
   template <typename Stream>
@@ -200,19 +215,47 @@ absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip) {
 
 KubeletServer::KubeletServer(UvExecutor* loop, TlsContext tls, client::NodeDirectory* nodes)
     : loop_(loop),
+      nodes_(nodes),
       http_(
           loop, KubeletLimits(),
           [loop, nodes](const std::shared_ptr<http::Exchange>& exchange) {
             ServeKubeletRequest(*exchange, loop, nodes);
           },
           std::move(tls)),
-      listener_(loop, [this](UniqueFd connection) { http_.Take(std::move(connection)); }) {}
+      listener_(loop, [this](UniqueFd connection) { Dispatch(std::move(connection)); }) {}
+
+void KubeletServer::Dispatch(UniqueFd connection) {
+  std::array<char, 4096> hello{};
+  const ssize_t size = recv(connection.get(), hello.data(), hello.size(), MSG_PEEK | MSG_DONTWAIT);
+  if (reports_ != nullptr && size > 0 &&
+      IsHelloOfHttpsClient({hello.data(), static_cast<size_t>(size)})) {
+    return reports_->Take(std::move(connection));
+  }
+  http_.Take(std::move(connection));
+}
+
+absl::Status KubeletServer::ServeReports(ReportServerOptions options) {
+  absl::Status status;
+  RunOnLoop(loop_, [&] {
+    if (reports_ != nullptr) {
+      status = reports_->SetIdentity(options.identity);
+    } else if (auto made = ReportServer::Make(loop_, nodes_, std::move(options)); made.ok()) {
+      reports_ = *std::move(made);
+    } else {
+      status = made.status();
+    }
+  });
+  return status;
+}
 
 absl::StatusOr<std::unique_ptr<KubeletServer>> KubeletServer::Start(
     UvExecutor* loop, UniqueFd socket, const TlsIdentity& identity,
     const std::string& kubelet_ca_pem, client::NodeDirectory* nodes) {
   SKIFF_ASSIGN_OR_RETURN(TlsContext tls, KubeletServerTls(identity, kubelet_ca_pem));
   std::unique_ptr<KubeletServer> out(new KubeletServer(loop, std::move(tls), nodes));
+  // Dispatch needs the ClientHello, so a connection is accepted only once it has data (tcp(7)).
+  const int hello_seconds = 10;
+  setsockopt(socket.get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &hello_seconds, sizeof hello_seconds);
   SKIFF_RETURN_IF_ERROR(out->listener_.ListenOn(std::move(socket)));
   return out;
 }

@@ -1,5 +1,5 @@
 // The kubelet's HTTPS server. It serves logs, exec, attach and port connections of the nodes in
-// this process to API servers, and to no other client.
+// this process to API servers, and to no other client. Other clients get to a ReportServer.
 //
 // Threads: any but its loop's; the calls block until the loop has done them.
 #pragma once
@@ -14,11 +14,14 @@
 #include "client/node_api.h"
 #include "http/http_server.h"
 #include "http/listener.h"
+#include "streaming/report_server.h"
 
 namespace skiff::streaming {
 
 // The common name of the only client certificate that a kubelet accepts.
 inline constexpr char kKubeletClientName[] = "kube-apiserver-kubelet-client";
+
+inline constexpr int kStandardKubeletPort = 10250;
 
 struct KubeletSocket {
   UniqueFd socket;
@@ -41,11 +44,18 @@ class KubeletServer {
   // Uses a renewed certificate for later connections. Also on the loop.
   absl::Status SetIdentity(const TlsIdentity& identity, const std::string& kubelet_ca_pem);
 
+  // From now on, serves the clients that are no API server. A later call only renews the
+  // certificate. Also on the loop.
+  absl::Status ServeReports(ReportServerOptions options);
+
  private:
   KubeletServer(UvExecutor* loop, TlsContext tls, client::NodeDirectory* nodes);
+  void Dispatch(UniqueFd connection);
 
   UvExecutor* const loop_;
+  client::NodeDirectory* const nodes_;
   http::HttpServer http_;
+  std::unique_ptr<ReportServer> reports_;  // On the loop.
   http::Listener listener_;
 };
 

@@ -10,7 +10,8 @@ namespace skiff::streaming {
 namespace {
 
 // Indexed by NodeRequest::Kind.
-constexpr absl::string_view kRequestPaths[] = {"/logs", "/process", "/port", "/stats", "/export"};
+constexpr absl::string_view kRequestPaths[] = {"/logs",  "/process", "/port",
+                                               "/stats", "/export",  "/report"};
 
 absl::StatusOr<std::optional<int64_t>> IntegerParameter(const http::Request& request,
                                                         absl::string_view name) {
@@ -72,6 +73,8 @@ std::string RequestHead(const NodeRequest& request) {
   } else if (request.kind == NodeRequest::Kind::kExport) {
     add("container", request.container);
     add("layer", request.layer);
+  } else if (request.kind == NodeRequest::Kind::kReport) {
+    add("path", request.report);
   } else if (request.kind == NodeRequest::Kind::kPort) {
     add("port", request.port);
     add("side", request.side == client::PortSide::kAddress ? "address" : "localhost");
@@ -91,6 +94,7 @@ absl::StatusOr<NodeRequest> ParseNodeRequest(const http::Request& request) {
   out.pod = std::string(request.Query("pod"));
   out.container = std::string(request.Query("container"));
   out.layer = std::string(request.Query("layer"));
+  out.report = std::string(request.Query("path"));
   SKIFF_RETURN_IF_ERROR(ParseLogOptions(request, &out.logs));
   for (const auto& [name, value] : request.query) {
     if (name == "command") out.process.command.push_back(value);

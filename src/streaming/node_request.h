@@ -4,6 +4,7 @@
 //   GET /process?…&command=sh&command=-c…&stdin=1&tty=1
 //   GET /port?…&port=80&side=address
 //   GET /stats?node=N
+//   GET /report?node=N&path=/metrics
 //   GET /export?…&container=C&layer=DIFF_ID
 //
 // Threads: any.
@@ -18,13 +19,14 @@
 namespace skiff::streaming {
 
 struct NodeRequest {
-  enum class Kind { kLogs, kProcess, kPort, kStats, kExport };
+  enum class Kind { kLogs, kProcess, kPort, kStats, kExport, kReport };
   Kind kind = Kind::kLogs;
   std::string node;
   std::string pod_namespace;
   std::string pod;
   std::string container;
   std::string layer;
+  std::string report;
   client::LogOptions logs;
   ProcessRequest process;
   uint16_t port = 0;

@@ -163,29 +163,45 @@ class RemoteNode final : public client::NodeApi {
   }
 
   void ReadStats(Executor* reply_on, client::StatsCallback done) override {
-    constexpr size_t kLargestSummaryBytes = 16 << 20;
+    ReadWhole(RequestFor(NodeRequest::Kind::kStats, "", ""), reply_on,
+              [done = std::move(done)](const absl::StatusOr<std::string>& summary) {
+                done(summary.ok() ? client::ParseSummary(*summary) : summary.status());
+              });
+  }
+
+  void ReadReport(const std::string& path, Executor* reply_on,
+                  client::ReportCallback done) override {
+    NodeRequest request = RequestFor(NodeRequest::Kind::kReport, "", "");
+    request.report = path;
+    ReadWhole(std::move(request), reply_on, done);
+  }
+
+ private:
+  void ReadWhole(NodeRequest request, Executor* reply_on, const client::ReportCallback& done) {
+    constexpr size_t kLargestReportBytes = 16 << 20;
     struct Reading {
-      std::string summary;
+      std::string body;
       std::unique_ptr<ProcessStream> stream;
     };
     // The call's sink owns the reading, and the call releases its sink when it ends.
     const auto reading = std::make_shared<Reading>();
     ProcessSink sink;
     sink.on_output = [reading](Output, const std::string& data) {
-      if (reading->summary.size() < kLargestSummaryBytes) reading->summary += data;
+      if (reading->body.size() <= kLargestReportBytes) reading->body += data;
     };
     sink.on_end = [reading, done](const absl::StatusOr<int>& end) {
       reading->stream.reset();
-      done(end.ok() ? client::ParseSummary(reading->summary) : end.status());
+      if (!end.ok()) return done(end.status());
+      if (reading->body.size() <= kLargestReportBytes) return done(std::move(reading->body));
+      done(absl::ResourceExhaustedError("the kubelet's response is larger than 16 MiB"));
     };
-    Call(RequestFor(NodeRequest::Kind::kStats, "", ""), reply_on, std::move(sink),
+    Call(std::move(request), reply_on, std::move(sink),
          ProcessStarted([reading, done](absl::StatusOr<std::unique_ptr<ProcessStream>> stream) {
            if (!stream.ok()) return done(stream.status());
            reading->stream = *std::move(stream);
          }));
   }
 
- private:
   NodeRequest RequestFor(NodeRequest::Kind kind, const std::string& pod_namespace,
                          const std::string& pod_name) const {
     NodeRequest request;

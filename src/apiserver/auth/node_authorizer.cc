@@ -32,6 +32,8 @@ constexpr NodeRule kNodeRules[] = {
     {"", "namespaces", "get list watch"},
     {"", "events", "create update patch"},
     {"events.k8s.io", "events", "create update patch"},
+    {"authentication.k8s.io", "tokenreviews", "create"},
+    {"authorization.k8s.io", "subjectaccessreviews", "create"},
     {"certificates.k8s.io", "clustertrustbundles", "get list watch"},
     {"certificates.k8s.io", "podcertificaterequests", "create"},
     {"discovery.k8s.io", "endpointslices", "get list watch"},

@@ -11,6 +11,7 @@
 #include "api/errors.h"
 #include "api/validation/addresses.h"
 #include "apiserver/auth/node_authorizer.h"
+#include "apiserver/rest/server.h"
 #include "base/status.h"
 #include "http/parser.h"
 #include "http/websocket.h"
@@ -148,6 +149,17 @@ bool AsksForView(const Request& request, absl::string_view resource, absl::strin
 }
 
 }  // namespace
+
+std::shared_ptr<const Access> WithAccounts(const Access& access, Server* server) {
+  auto out = std::make_shared<Access>(access);
+  out->authorizer = server->WithRoles(access.authorizer);
+  out->authenticator.SetAudience(server->tokens()->issuer());
+  out->authenticator.SetAccounts(
+      [server](absl::string_view token, const std::vector<std::string>& audiences) {
+        return server->OwnerOf(token, audiences);
+      });
+  return out;
+}
 
 bool AsksForPodAddresses(const Request& request) {
   return AsksForView(request, "pods", kPodAddressesView);

@@ -14,6 +14,7 @@
 
 namespace skiff::apiserver {
 class AuditLog;
+class Server;
 }  // namespace skiff::apiserver
 
 namespace skiff::apiserver::http {
@@ -37,6 +38,9 @@ struct Access {
   // The same of one thing that somebody would do.
   absl::Status Permit(const Attributes& asked) const;
 };
+
+// Returns `access` with the server's ServiceAccount tokens and RBAC rules.
+std::shared_ptr<const Access> WithAccounts(const Access& access, Server* server);
 
 // Whether the request lists or watches pods with "?view=addresses". It is authorized as the
 // subresource pods/addresses, so every pod of the answer must pass through PodAddressesOf.

@@ -64,18 +64,6 @@ bool IsApi(absl::string_view path) {
          absl::StartsWith(path, "/apis/");
 }
 
-// Of this server the tokens of service accounts are good, too, and the roles.
-std::shared_ptr<const Access> WithAccounts(const Access& access, Server* server) {
-  auto out = std::make_shared<Access>(access);
-  out->authorizer = server->WithRoles(access.authorizer);
-  out->authenticator.SetAudience(server->tokens()->issuer());
-  out->authenticator.SetAccounts(
-      [server](absl::string_view token, const std::vector<std::string>& audiences) {
-        return server->OwnerOf(token, audiences);
-      });
-  return out;
-}
-
 // To read what came, or to write all objects of a kind.
 bool MayTakeLong(const Request& request, absl::string_view verb) {
   constexpr size_t kLargeBody = 64 << 10;

@@ -18,8 +18,8 @@
 #include "apiserver/http/api_handler.h"
 #include "apiserver/http/pod_host.h"
 #include "apiserver/http/proxy_session.h"
-#include "apiserver/metrics/metrics_routes.h"
 #include "base/status.h"
+#include "client/node_reports.h"
 
 namespace skiff::apiserver::http {
 namespace {
@@ -189,7 +189,7 @@ void ApiHandler::Proxy(const ExchangePtr& exchange, const Target& target) {
   server_->AdmitConnect(std::move(connect), loop_, std::move(go_on));
 }
 
-// Of what a kubelet answers: whether it is there, which pods it has, and which of them run.
+// Serves the node's reports, and from the store the pods that it has and those that run.
 void ApiHandler::AskNode(const ExchangePtr& exchange, const Target& target, const std::string& name,
                          const std::string& path) {
   if (target.name != name && !absl::EndsWith(target.name, absl::StrCat(name, kKubeletPort))) {
@@ -199,14 +199,11 @@ void ApiHandler::AskNode(const ExchangePtr& exchange, const Target& target, cons
     return SendError(*exchange,
                      api::ServiceUnavailable(absl::StrCat("node ", name, " cannot be reached")));
   }
-  if (path == "/healthz") return SendText(*exchange, 200, "ok");
-  if (server_->metrics_collector() != nullptr &&
-      ServeNodeStats(exchange, server_, loop_, name, path)) {
-    return;
-  }
   const absl::string_view list = absl::StripSuffix(path, "/");
   if (list != "/pods" && list != "/runningpods") {
-    return SendText(*exchange, 404, "404 page not found\n");
+    const client::NodeReport* const report = client::FindNodeReport(path);
+    if (report == nullptr) return SendText(*exchange, 404, "404 page not found\n");
+    return client::SendNodeReport(exchange, *report, nodes_, name, loop_, alive_);
   }
   Target pods;
   pods.resource = &api::ResourceOf<corev1::Pod>();

@@ -154,21 +154,4 @@ bool ServeMetricsApi(const std::shared_ptr<Exchange>& exchange, Server* server, 
   return false;
 }
 
-bool ServeNodeStats(const std::shared_ptr<Exchange>& exchange, Server* server, Executor* loop,
-                    const std::string& node, const std::string& path) {
-  const bool summary = absl::StripSuffix(path, "/") == "/stats/summary";
-  if (!summary && absl::StripSuffix(path, "/") != "/metrics/resource") return false;
-  const auto held = std::make_shared<std::shared_ptr<Exchange>>(exchange);
-  server->metrics_collector()->ReadNodes(
-      {node}, [held, loop, summary](const MetricsCollector::StatsByNode& nodes) {
-        loop->Post([exchange = std::move(*held), summary, stats = nodes.begin()->second] {
-          if (!stats.ok()) return SendError(*exchange, stats.status());
-          if (summary) return SendJson(*exchange, 200, client::SummaryJson(*stats));
-          exchange->Send(Response::Text(200, client::ResourceMetricsText(*stats),
-                                        "text/plain; version=0.0.4"));
-        });
-      });
-  return true;
-}
-
 }  // namespace skiff::apiserver::http

@@ -14,6 +14,7 @@
 #include "cluster/nodes/inherited_pod_cidr.h"
 #include "cluster/nodes/pod_network.h"
 #include "node/host_paths.h"
+#include "streaming/kubelet_server.h"
 #include "worker/leftovers.h"
 #include "worker/machine.h"
 
@@ -181,6 +182,13 @@ absl::Status LocalNodes::Add(int index) {
   } else {
     one.simulated_network = std::make_unique<network::SimulatedNetwork>(node.pod_cidr);
   }
+  if (options_.kubelet_port) one.kubelet_port = options_.kubelet_port(node);
+  if (machine_ != nullptr && one.kubelet_port != 0 &&
+      one.kubelet_port != streaming::kStandardKubeletPort) {
+    Logger(sink_, one.name)
+        .Warning("port %d of %s is in use, so the kubelet listens on port %d",
+                 streaming::kStandardKubeletPort, node.host_ip, one.kubelet_port);
+  }
   if (!options_.worker_name.empty()) worker_options_ = node;
   StartNode(&one, std::move(node));
   return absl::OkStatus();
@@ -210,6 +218,7 @@ absl::Status LocalNodes::OpenMachine() {
 // Its runtimes are there.
 void LocalNodes::StartNode(One* one, node::NodeOptions options) {
   if (!options_.worker_name.empty()) options.pod_cidr.clear();  // NodeRestriction forbids it.
+  options.kubelet_port = one->kubelet_port;
   options.runtimes["fake"] = one->fake_runtime.get();
   if (one->simulated_network != nullptr) {
     options.networks["fake"] = one->simulated_network.get();
@@ -309,7 +318,7 @@ void LocalNodes::RouteApi(uint32_t address, uint16_t port) {
 
 void LocalNodes::SuspendWorker() { nodes_.at(0).client->Cut(true); }
 
-absl::Status LocalNodes::MoveWorker(const std::string& address,
+absl::Status LocalNodes::MoveWorker(const std::string& address, int kubelet_port,
                                     const std::map<std::string, std::string>& annotations) {
   worker_options_.host_ip = address;
   for (const auto& [key, value] : annotations) worker_options_.annotations[key] = value;
@@ -317,6 +326,7 @@ absl::Status LocalNodes::MoveWorker(const std::string& address,
     SKIFF_RETURN_IF_ERROR(machine_->MoveTo(worker::UnderlayAddressFor(address), &worker_options_));
   }
   One& one = nodes_.at(0);
+  one.kubelet_port = kubelet_port;
   SKIFF_RETURN_IF_ERROR(one.node->Stop(/*remove_pods=*/false));
   {
     MutexLock lock(&mutex_);

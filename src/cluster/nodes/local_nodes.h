@@ -45,6 +45,8 @@ struct LocalNodesOptions {
   runtime::ClusterImageSource cluster_images;  // Optional.
   // Called when Start fails, while the loops on which the client answers still exist.
   std::function<void()> on_failure;
+  // Returns the kubelet port of a node whose address is known, or 0 for none. Optional.
+  std::function<int(const node::NodeOptions&)> kubelet_port;
   RuntimeKind runtime = RuntimeKind::kLinux;
   bool lightweight = false;  // As ClusterOptions::lightweight_nodes.
   std::string home;          // Of the whole cluster.
@@ -102,7 +104,7 @@ class LocalNodes final : public client::NodeDirectory {
   void SuspendWorker();
   // On a worker: moves the network to `address`, and replaces the node agent with one that has that
   // address and these further annotations. The new agent adopts the running pods. Blocks.
-  absl::Status MoveWorker(const std::string& address,
+  absl::Status MoveWorker(const std::string& address, int kubelet_port,
                           const std::map<std::string, std::string>& annotations);
 
   // Faults, of nodes with simulated pods. kNotFound: no such node; kFailedPrecondition: it is dead,
@@ -150,6 +152,7 @@ class LocalNodes final : public client::NodeDirectory {
  private:
   struct One {
     std::string name;
+    int kubelet_port = 0;
     std::unique_ptr<GatedClient> client;
     std::unique_ptr<runtime::FakeRuntime> fake_runtime;
     std::vector<std::unique_ptr<HostedRuntime>> custom_runtimes;

@@ -82,7 +82,8 @@ absl::Status AddressFollower::MoveTo(const std::string& address) {
   link_->CloseKubelet();
   SKIFF_ASSIGN_OR_RETURN(streaming::KubeletSocket kubelet, streaming::BindKubeletSocket(address));
   SKIFF_RETURN_IF_ERROR(nodes_->MoveWorker(
-      address, {{kKubeletAddressAnnotation, client::JoinHostPort(address, kubelet.port)}}));
+      address, kubelet.port,
+      {{kKubeletAddressAnnotation, client::JoinHostPort(address, kubelet.port)}}));
   return link_->ServeKubelet(std::move(kubelet.socket), nodes_);
 }
 

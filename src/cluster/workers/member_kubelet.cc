@@ -15,6 +15,8 @@ absl::StatusOr<std::unique_ptr<MemberKubelet>> MemberKubelet::Bind(
                          streaming::BindKubeletSocket(client::HostOfAddress(peer_listen)));
   std::unique_ptr<MemberKubelet> out(new MemberKubelet());
   out->address_ = client::JoinHostPort(client::HostOfAddress(peer_address), bound.port);
+  out->host_ = client::HostOfAddress(peer_listen);
+  out->port_ = bound.port;
   out->socket_ = std::move(bound.socket);
   return out;
 }

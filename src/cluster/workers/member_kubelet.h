@@ -20,8 +20,16 @@ class MemberKubelet {
 
   // "HOST:PORT", for kKubeletAddressAnnotation.
   const std::string& address() const { return address_; }
+  int port() const { return port_; }
+  bool ListensAt(const std::string& ip) const {
+    return host_ == ip || host_.empty() || host_ == "0.0.0.0" || host_ == "::";
+  }
 
   absl::Status Serve(const TlsIdentity& api_authority, client::NodeDirectory* nodes);
+  // Call after Serve.
+  absl::Status ServeReports(streaming::ReportServerOptions options) {
+    return server_->ServeReports(std::move(options));
+  }
   // Call it before the nodes stop, and destroy this object after them.
   void Close() { server_.reset(); }
 
@@ -29,6 +37,8 @@ class MemberKubelet {
   MemberKubelet() = default;
 
   std::string address_;
+  std::string host_;  // To which the socket is bound.
+  int port_ = 0;
   UniqueFd socket_;
   UvExecutor loop_{"skiff-kubelet"};
   std::unique_ptr<streaming::KubeletServer> server_;

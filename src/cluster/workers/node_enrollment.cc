@@ -24,6 +24,16 @@ absl::StatusOr<TlsIdentity> KubeletAuthority(const TlsIdentity& api_authority) {
   return DeriveAuthority(api_authority, "kubelet-ca");
 }
 
+absl::StatusOr<std::string> IssueReportCertificate(const TlsIdentity& api_authority,
+                                                   const client::EnrollRequest& request,
+                                                   absl::Time expires) {
+  return CertifyPublicKey(api_authority, request.public_key_pem,
+                          {.common_name = kReportServerName,
+                           .usage = LeafCertificate::Usage::kServer,
+                           .not_after = expires,
+                           .ip_address = request.address});
+}
+
 absl::StatusOr<std::string> NodeKeyId(const std::string& public_key_pem) {
   SKIFF_ASSIGN_OR_RETURN(const std::string hash, HashOfPublicKey(public_key_pem));
   return hash.substr(0, kNodeKeyIdDigits);

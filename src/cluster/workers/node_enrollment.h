@@ -20,6 +20,17 @@ namespace skiff::cluster {
 // is derived from the API's CA but separate from it, so that no worker can pose as an API server.
 absl::StatusOr<TlsIdentity> KubeletAuthority(const TlsIdentity& api_authority);
 
+// The common name of the certificates that kubelets show to clients other than API servers.
+inline constexpr char kReportServerName[] = "skiff:kubelet";
+// The key in Enrollment::settings of a worker's such certificate, if the server has issued one.
+inline constexpr char kReportCertificateSetting[] = "reportCertificate";
+
+// Returns that certificate, which the API's CA signs for the request's address and no other name.
+// The caller has checked that the worker has the address, and that no API server is reached there.
+absl::StatusOr<std::string> IssueReportCertificate(const TlsIdentity& api_authority,
+                                                   const client::EnrollRequest& request,
+                                                   absl::Time expires);
+
 // Returns the short form of a public key's hash that names the key in certificates and Nodes.
 absl::StatusOr<std::string> NodeKeyId(const std::string& public_key_pem);
 

@@ -5,6 +5,8 @@
 #include "base/notification.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
+#include "cluster/workers/kubelet_reviews.h"
+#include "cluster/workers/node_enrollment.h"
 
 namespace skiff::cluster {
 
@@ -81,11 +83,12 @@ void ServerLink::OnRenewal(const absl::StatusOr<client::Enrollment>& enrollment)
     identity_.enrollment = *enrollment;
     Save();
     pool_.SetIdentity({enrollment->client_certificate_pem, directory_->key_pem()});
-    const absl::Status served =
+    absl::Status served =
         kubelet_ == nullptr
             ? absl::OkStatus()
             : kubelet_->SetIdentity({enrollment->serving_certificate_pem, directory_->key_pem()},
                                     enrollment->kubelet_ca_pem);
+    if (kubelet_ != nullptr) served.Update(ServeReports());
     if (!served.ok()) logger_.Error("cannot use the new serving certificate: %s", served.message());
   }
   if (on_first_renewal_) std::exchange(on_first_renewal_, nullptr)(enrollment.status());
@@ -100,9 +103,23 @@ absl::Status ServerLink::ServeKubelet(UniqueFd socket, client::NodeDirectory* no
         &loop_, std::move(socket), {enrollment.serving_certificate_pem, directory_->key_pem()},
         enrollment.kubelet_ca_pem, nodes);
     status = server.status();
-    if (server.ok()) kubelet_ = *std::move(server);
+    if (!server.ok()) return;
+    kubelet_ = *std::move(server);
+    status = ServeReports();
   });
   return status;
+}
+
+// Without a certificate for its address, the port serves clients that do not verify it.
+absl::Status ServerLink::ServeReports() {
+  const client::Enrollment& enrollment = identity_.enrollment;
+  const auto issued = enrollment.settings.find(kReportCertificateSetting);
+  const std::string& certificate =
+      issued == enrollment.settings.end() ? enrollment.serving_certificate_pem : issued->second;
+  return kubelet_->ServeReports({identity_.name,
+                                 {certificate, directory_->key_pem()},
+                                 identity_.ca_pem,
+                                 AuthorizerByReviews(&pool_)});
 }
 
 void ServerLink::OnServer(std::function<void(const std::string& address)> listener) {

@@ -198,6 +198,7 @@ class JoinedWorker final : public ProcessBound, public Worker {
     node.reached_at = identity_.node_ip;
     node.labels = options_.labels;
     node.annotations[kKubeletAddressAnnotation] = kubelet;
+    node.kubelet_port = [this](const auto& /*options*/) { return kubelet_socket_.port; };
     SKIFF_ASSIGN_OR_RETURN(
         node.network,
         api::ClusterNetwork::Decode(identity_.enrollment.settings[client::kNetworkSetting]));

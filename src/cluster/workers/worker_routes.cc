@@ -6,6 +6,7 @@
 #include "absl/strings/strip.h"
 #include "apiserver/auth/authenticator.h"
 #include "apiserver/http/answer.h"
+#include "base/ipv4.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
 #include "cluster/workers/cluster_nodes.h"
@@ -13,10 +14,24 @@
 #include "cluster/workers/node_address.h"
 #include "cluster/workers/node_enrollment.h"
 #include "cluster/workers/server_leases.h"
+#include "cluster/workers/worker_addresses.h"
 #include "http/client.h"
 #include "store/member_note.h"
 
 namespace skiff::cluster {
+namespace {
+
+// A worker that had a certificate of the API's CA for such an address could pose as an API server.
+bool MayReachApiServer(const std::string& ip, const apiserver::Server& server) {
+  if (http::IsLoopbackHost(ip) || IsLocalIp(ip)) return true;
+  for (const auto& [member, address] : PublishedServerAddresses(*server.snapshot())) {
+    if (client::HostOfAddress(address) == ip) return true;
+  }
+  const absl::StatusOr<Subnet> services = Subnet::Parse(server.network().service_cidr);
+  return !services.ok() || services->Contains(ParseIpv4(ip).value_or(0));
+}
+
+}  // namespace
 
 WorkerRoutes::WorkerRoutes(WorkerRoutesOptions options)
     : options_(std::move(options)), instance_(Rng::FromSystem().Uuid()) {}
@@ -105,6 +120,13 @@ absl::Status WorkerRoutes::Enroll(const ExchangePtr& exchange, Executor* loop) {
   SKIFF_ASSIGN_OR_RETURN(client::Enrollment enrollment,
                          IssueNodeCertificates(options_.api_authority, kubelet_ca, request, now));
   enrollment.settings = options_.settings;
+  // The connection proves that the worker has the address.
+  if (exchange->client_address() == request.address &&
+      !MayReachApiServer(request.address, options_.plane->server())) {
+    SKIFF_ASSIGN_OR_RETURN(
+        enrollment.settings[kReportCertificateSetting],
+        IssueReportCertificate(options_.api_authority, request, enrollment.expires));
+  }
   if (!node.ok()) return ResolveAddressConflict(exchange, loop, request, enrollment, node.status());
   std::vector<client::Write> writes;
   // Of two machines that join under one name at once, the store lets one create the Node.
