@@ -1,5 +1,6 @@
 """What a node's certificate allows: the Node authorizer, NodeRestriction, the kubelet's server."""
 
+import ssl
 import unittest
 
 from support import eventually, temporary_directory
@@ -114,7 +115,7 @@ class Restriction(unittest.TestCase):
         self.assertFalse(self.allowed("POST", path, bound_to("theirs")))
         self.assertFalse(self.allowed("POST", path, {"spec": {}}))
 
-    def test_the_kubelet_answers_only_the_api_server(self):
+    def test_the_kubelet_streams_only_to_the_api_server(self):
         self.admin.call("POST", PODS, pod("plain", "mine"))
         eventually(lambda: self.admin.phase("plain"), "Running")
         self.admin.get(f"{PODS}/plain/log")
@@ -122,8 +123,11 @@ class Restriction(unittest.TestCase):
         address = node["metadata"]["annotations"]["skiff.dev/kubelet-address"]
         for identity in (None, self.server.admin_pem, self.other.pem(),
                          self.other.pem("servingCertificate")):
+            client, path = Api(address, identity), "/logs?node=mine&namespace=default&pod=plain"
+            self.assertIn(client.ask("GET", path)[0], (401, 404), identity)
+            client.tls.minimum_version = ssl.TLSVersion.TLSv1_3  # As an API server connects.
             with self.assertRaises(OSError, msg=identity):
-                Api(address, identity).ask("GET", "/logs?node=mine&namespace=default&pod=plain")
+                client.ask("GET", path)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,131 @@
+"""/var/log/pods, /var/log/containers and /var/lib/kubelet, on the host and in pods.
+
+With SKIFF_RELEASED_BINARY, the pods that a restart adopts are those of that version.
+"""
+
+import os
+import pathlib
+import shutil
+import signal
+import unittest
+
+import setting
+import support
+from setting import SERVER, WORKER, run, with_host_paths
+from support import eventually, image
+from support.machines import PODS
+
+POD_LOGS, CONTAINER_LOGS = pathlib.Path("/var/log/pods"), pathlib.Path("/var/log/containers")
+KUBELET = pathlib.Path("/var/lib/kubelet")
+ALL_LOGS = "cat /var/log/containers/*.log"
+
+
+def links(directory):
+    return sorted(path.name for path in directory.glob("[!.]*"))
+
+
+def contents(directory, pattern):
+    return "".join(path.read_text() for path in directory.glob(pattern) if path.exists())
+
+
+class HostPathsTest(unittest.TestCase):
+    def start(self, binary=support.SKIFF):
+        for directory in POD_LOGS, CONTAINER_LOGS, KUBELET:
+            self.addCleanup(shutil.rmtree, directory, ignore_errors=True)
+        self.server, self.worker = setting.start_cluster(self.addCleanup, binary)
+        self.api = self.server.api
+
+    def output_of(self, name, node, script, paths, read_only=True):
+        made = with_host_paths(image.pod(name, script, nodeName=node), paths, read_only)
+        self.api.call("POST", PODS, made)
+        eventually(lambda: self.api.phase(name) in ("Succeeded", "Failed"))
+        return self.api.get(f"{PODS}/{name}/log")
+
+    def test_links_follow_rotation_restarts_and_deletion(self):
+        self.start()
+        self.assertFalse(POD_LOGS.exists() or CONTAINER_LOGS.exists() or KUBELET.exists())
+        signals = support.temporary_directory(self.addCleanup)
+        script = """echo started; await() { until rm /signals/$1 2> /dev/null; do sleep 0.1; done; }
+            await flood; yes $(printf %01000d 0) | head -n 11000; echo rotated; await end"""
+        pod = run(self.api, with_host_paths(
+            image.pod("web", script, nodeName=SERVER, restartPolicy="Always"),
+            {signals: "/signals"}, read_only=False))
+        name = f"default_web_{pod['metadata']['uid']}"
+        container_id = pod["status"]["containerStatuses"][0]["containerID"].split("://")[1]
+        first = CONTAINER_LOGS / f"web_default_main-{container_id}.log"
+        eventually(lambda: first.exists() and first.read_text())
+        self.assertEqual(os.readlink(first), f"/var/log/pods/{name}/main/0.log")
+        self.assertRegex(first.read_text(), r"^\d{4}-\d\d-\d\dT[\d:]{8}\.\d+Z stdout F started\n$")
+
+        (signals / "flood").touch()
+        eventually(lambda: first.read_text().endswith("F rotated\n"))
+        self.assertNotIn("started", first.read_text())
+
+        (signals / "end").touch()
+        eventually(lambda: sorted(path.resolve().name for path in CONTAINER_LOGS.iterdir()),
+                   ["0.log", "1.log"])
+        self.api.call("DELETE", f"{PODS}/web")
+        eventually(lambda: links(POD_LOGS) + links(CONTAINER_LOGS), [])
+
+        run(self.api, image.pod("n" * 253, "echo long; sleep 1000", nodeName=SERVER))
+        eventually(lambda: "F long" in contents(CONTAINER_LOGS, "nnn*_default_main-*.log"))
+        setting.reset(self.server)
+        self.assertEqual(list(POD_LOGS.iterdir()) + list(CONTAINER_LOGS.iterdir()), [])
+
+    def test_a_restart_publishes_adopted_pods_and_removes_stale_links(self):
+        self.start(os.environ.get("SKIFF_RELEASED_BINARY", support.SKIFF))
+        for name in "kept", "deleted":
+            run(self.api, image.pod(name, f"echo I am {name}; sleep 1000", nodeName=WORKER))
+        if self.worker.binary == support.SKIFF:
+            eventually(lambda: len(links(CONTAINER_LOGS)), 2)
+            shutil.rmtree(CONTAINER_LOGS)
+        self.worker.stop(signal.SIGKILL)
+        self.api.call("DELETE", f"{PODS}/deleted")
+        self.worker.binary = support.SKIFF
+        self.worker.start()
+        eventually(lambda: "I am kept" in contents(CONTAINER_LOGS, "kept_default_main-*.log"))
+        eventually(lambda: [len(links(POD_LOGS)), len(links(CONTAINER_LOGS))], [1, 1])
+        self.assertIn("I am kept", self.api.get(f"{PODS}/kept/log"))
+
+    def test_the_second_node_of_a_machine_has_its_own_directories(self):
+        self.start()
+        pathlib.Path("/var/log/syslog").write_text("of the host\n")
+        for node in SERVER, WORKER:
+            run(self.api, image.pod(f"on-{node}", f"echo I am on {node}; sleep 1000", nodeName=node))
+            eventually(lambda: links(POD_LOGS))
+            self.output_of(f"plugin-{node}", node, f"echo > /plugins/{node}",
+                           {KUBELET / "plugins": "/plugins"}, read_only=False)
+        self.assertEqual(links(KUBELET / "plugins"), [SERVER])
+        self.assertEqual(links(self.worker.data / "nodes/worker/kubelet/plugins"), [WORKER])
+        self.assertIn("cannot use /var/log/pods: the node at", self.worker.log())
+        self.assertNotIn(WORKER, "".join(links(POD_LOGS)))
+
+        for node, other in (SERVER, WORKER), (WORKER, SERVER):
+            seen = self.output_of(f"whole-{node}", node, f"cat /var/log/syslog; {ALL_LOGS}",
+                                  {"/var/log": "/var/log"})
+            self.assertIn("of the host", seen)
+            self.assertIn(f"I am on {node}", seen)
+            self.assertNotIn(f"I am on {other}", seen)
+            seen = self.output_of(f"part-{node}", node, "cat /logs/default_on-*/main/0.log",
+                                  {"/var/log/pods/": "/logs"})
+            self.assertRegex(seen, rf"^\S+ stdout F I am on {node}\n$")
+        self.assertEqual(self.output_of("parent", WORKER, "ls /lib/kubelet/plugins",
+                                        {"/var/lib": "/lib"}), "worker\n")
+
+    def test_the_directories_of_a_kubelet_are_left_alone(self):
+        self.start()
+        (KUBELET / "pki").mkdir(parents=True)
+        (POD_LOGS / "default_theirs_1").mkdir(parents=True)
+        seen = self.output_of("shipper", SERVER,
+                              f"echo mine; until {ALL_LOGS}; do sleep 0.1; done; ls /kubelet",
+                              {"/var/log": "/var/log", KUBELET: "/kubelet"})
+        self.assertIn("stdout F mine", seen)
+        self.assertIn("plugins_registry", seen)
+        setting.reset(self.server)
+        self.assertEqual(os.listdir(KUBELET), ["pki"])
+        self.assertEqual(os.listdir(POD_LOGS), ["default_theirs_1"])
+        self.assertEqual(links(CONTAINER_LOGS), [])
+
+
+if __name__ == "__main__":
+    setting.main()
