@@ -83,9 +83,9 @@ class AddOnsTest(unittest.TestCase):
                 rule("nodes nodes/metrics nodes/proxy services endpoints pods"),
                 {"nonResourceURLs": ["/metrics"], "verbs": ["get"]})
         self.run_program(with_host_paths(image.pod(
-            "prometheus", "exec /usr/bin/prometheus --config.file /config/prometheus.yml "
+            "prometheus", "exec /prometheus --config.file /config/prometheus.yml "
             "--storage.tsdb.path /tmp/data", nodeName=SERVER, serviceAccountName="prometheus"),
-            {config: "/config"}))
+            {config: "/config", os.environ["PROMETHEUS"]: "/prometheus"}))
 
         def get(path):
             status, answer = self.api.ask("GET", f"{PODS}/prometheus:9090/proxy/api/v1/{path}")

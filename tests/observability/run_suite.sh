@@ -1,5 +1,5 @@
 #!/bin/sh
-# Unpacks Debian's syslog-ng, and runs it and the machine's Prometheus in pods without a route out.
+# Fetches syslog-ng and Prometheus, and runs them in pods without a route out. Needs micromamba.
 # With METRICS_SERVER, the path of that program, it also runs metrics-server.
 #
 #   sh tests/observability/run_suite.sh BUILD [TEST...]
@@ -21,7 +21,12 @@ if [ ! -d "$work/syslog-ng" ]; then
   for package in "$work"/download/*.deb; do dpkg -x "$package" "$work/download/files"; done
   mv "$work/download/files" "$work/syslog-ng"
 fi
+# Debian builds Prometheus without the discovery of Kubernetes' targets.
+[ -x "$work/prometheus/bin/prometheus" ] ||
+  micromamba create --yes --quiet --no-rc --root-prefix "$work/conda" --prefix "$work/prometheus" \
+    --channel conda-forge prometheus=2.34.0
 
+export PROMETHEUS="$work/prometheus/bin/prometheus"
 export SYSLOG_NG="$work/syslog-ng" SKIFF_BINARY="${SKIFF_BINARY:-$build/skiff}"
 export PYTHONPATH="$root/tests:$root/bindings/python"
 exec sh "$root/tests/isolated.sh" /usr/bin/python3 -B "$here/addons_suite.py" -v "$@"
