@@ -23,7 +23,9 @@ SHIPPER_CONFIG = """@version: current
 log {
   source { kubernetes(); };
   filter { not program("shipper"); };
-  destination { file("/out/lines" template("${.k8s.namespace_name} ${.k8s.pod_name} $MESSAGE\\n")); };
+  destination {
+    file("/out/lines" template("${.k8s.namespace_name} ${.k8s.pod_name} $MESSAGE\\n"));
+  };
 };
 """
 

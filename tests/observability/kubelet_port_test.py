@@ -32,9 +32,9 @@ class KubeletPortTest(unittest.TestCase):
                 "metadata": {"name": node},
                 "spec": {"accessModes": ["ReadWriteOnce"],
                          "resources": {"requests": {"storage": "1Gi"}}}})
-            pod = image.pod(node, "while :; do :; done",
-                            nodeSelector={"kubernetes.io/hostname": node},
-                            volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": node}}])
+            pod = image.pod(
+                node, "while :; do :; done", nodeSelector={"kubernetes.io/hostname": node},
+                volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": node}}])
             pod["spec"]["containers"][0].update(
                 resources={"limits": {"cpu": "20m", "memory": "64Mi"}},
                 volumeMounts=[{"name": "data", "mountPath": "/data"}],

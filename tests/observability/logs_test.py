@@ -7,6 +7,7 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import unittest
 
 import setting
@@ -91,7 +92,8 @@ class HostPathsTest(unittest.TestCase):
         self.start()
         pathlib.Path("/var/log/syslog").write_text("of the host\n")
         for node in SERVER, WORKER:
-            run(self.api, image.pod(f"on-{node}", f"echo I am on {node}; sleep 1000", nodeName=node))
+            script = f"echo I am on {node}; sleep 1000"
+            run(self.api, image.pod(f"on-{node}", script, nodeName=node))
             eventually(lambda: links(POD_LOGS))
             self.output_of(f"plugin-{node}", node, f"echo > /plugins/{node}",
                            {KUBELET / "plugins": "/plugins"}, read_only=False)
@@ -125,6 +127,26 @@ class HostPathsTest(unittest.TestCase):
         self.assertEqual(os.listdir(KUBELET), ["pki"])
         self.assertEqual(os.listdir(POD_LOGS), ["default_theirs_1"])
         self.assertEqual(links(CONTAINER_LOGS), [])
+
+    def test_a_read_only_or_full_var_log_stops_no_pod(self):
+        def remount(options):
+            subprocess.run(["mount", "-o", f"remount,{options}", "/var/log"], check=True)
+
+        self.start()
+        self.addCleanup(remount, "rw,nr_inodes=100000")
+        pathlib.Path("/var/log/syslog").write_text("of the host\n")
+        remount("ro")
+        seen = self.output_of(
+            "shipper", WORKER, f"cat /var/log/syslog; until {ALL_LOGS}; do sleep 0.1; done",
+            {"/var/log": "/var/log"})
+        self.assertIn("stdout F of the host", seen)
+
+        disk = os.statvfs("/var/log")
+        remount(f"rw,nr_inodes={disk.f_files - disk.f_ffree}")
+        run(self.api, image.pod("web", "echo late; sleep 1000", nodeName=SERVER))
+        eventually(lambda: "cannot publish container logs" in self.server.log())
+        remount("nr_inodes=100000")
+        eventually(lambda: "F late" in contents(CONTAINER_LOGS, "web_*.log"))
 
 
 if __name__ == "__main__":

@@ -50,7 +50,8 @@ def account(api, name, *rules):
         "metadata": metadata,
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": name},
         "subjects": [{"kind": "ServiceAccount", "namespace": "default", "name": name}]})
-    return api.call("POST", f"{DEFAULT}/serviceaccounts/{name}/token", {"spec": {}})["status"]["token"]
+    request = api.call("POST", f"{DEFAULT}/serviceaccounts/{name}/token", {"spec": {}})
+    return request["status"]["token"]
 
 
 def with_host_paths(pod, paths, read_only=True):
