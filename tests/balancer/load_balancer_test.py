@@ -91,6 +91,44 @@ class Assignment(unittest.TestCase):
         eventually(lambda: addresses(api, "late"), ["192.0.2.254"])
         self.assertEqual(api.get(f"{SERVICES}/theirs")["status"], {"loadBalancer": {}})
 
+    def test_an_address_that_another_controller_writes_later_stays(self):
+        for flags in (), ("--load-balancer-pool", "198.51.100.1-198.51.100.1"):
+            api = self.start(*flags)
+            balancer(api, "web")
+            built_in = eventually(lambda api=api: addresses(api, "web"))
+            balancer(api, "next")
+            eventually(lambda api=api: events(api, "next", "SyncLoadBalancerFailed"))
+            theirs = {"ingress": [{"ip": "203.0.113.1", "ipMode": "VIP"}]}
+            api.call("PATCH", f"{SERVICES}/web/status?fieldManager=metallb",
+                     {"status": {"loadBalancer": theirs}})
+            eventually(lambda api=api: addresses(api, "next"), built_in)
+            eventually(lambda api=api: api.get(f"{SERVICES}/web")["status"],
+                       {"loadBalancer": theirs})
+            self.assertIn("metallb",
+                          eventually(lambda api=api: events(api, "web", "YieldedLoadBalancer")))
+
+    def test_a_controller_that_keeps_removing_the_address_gets_the_service(self):
+        api = self.start()
+        balancer(api, "web")
+
+        def write(**status):
+            api.call("PATCH", f"{SERVICES}/web/status?fieldManager=metallb", {"status": status})
+
+        def remove_until_yielded():
+            for _ in range(2):
+                eventually(lambda: addresses(api, "web"))
+                write(loadBalancer={"ingress": None})
+            eventually(lambda: api.get(f"{SERVICES}/web")["status"]["conditions"][0]["reason"],
+                       "LeftToAnotherController")
+            self.assertEqual(addresses(api, "web"), [])
+
+        remove_until_yielded()
+        write(conditions=None)
+        remove_until_yielded()
+        theirs = {"ingress": [{"hostname": "web.example.com"}]}
+        write(loadBalancer=theirs)
+        eventually(lambda: api.get(f"{SERVICES}/web")["status"], {"loadBalancer": theirs})
+
     def test_another_controller_can_take_over(self):
         api = self.start()
         balancer(api, "web")

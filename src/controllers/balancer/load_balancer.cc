@@ -10,6 +10,8 @@ namespace {
 
 // Services compete for ports and addresses, so one key stands for all of them.
 constexpr char kAllBalancers[] = "load-balancers";
+// Addresses that are removed once are restored. A second removal this soon is a controller's.
+constexpr absl::Duration kRemovalWindow = absl::Minutes(1);
 
 bool ConcernsBalancer(const corev1::Service& service) {
   return service.spec().type() == "LoadBalancer" ||
@@ -20,6 +22,17 @@ std::string BalancedServiceOf(const api::Object& slice) {
   const auto name = slice.meta().labels().find("kubernetes.io/service-name");
   if (name == slice.meta().labels().end()) return "";
   return absl::StrCat(slice.meta().namespace_(), "/", name->second);
+}
+
+// Whether somebody else has removed the addresses that this controller assigned.
+bool LostBalancerAddresses(const corev1::Service& before, const corev1::Service& now) {
+  const auto* condition =
+      api::FindCondition(now.status().conditions(), api::kLoadBalancerCondition);
+  return (api::IsBalancedOn(before, api::kOnNodeAddresses) ||
+          api::IsBalancedOn(before, api::kOnPoolAddress)) &&
+         before.metadata().uid() == now.metadata().uid() && now.spec().type() == "LoadBalancer" &&
+         now.status().load_balancer().ingress().empty() &&
+         (condition == nullptr || condition->status() == "True");
 }
 
 // What a load balancer needs to know of a Node.
@@ -62,6 +75,11 @@ class LoadBalancerController final : public Reconciler {
     observed.nodes = nodes_.In("");
     observed.add_ons = context_.settings->network.add_ons;
     observed.now = context_.executor->clock().Now();
+    for (const auto& [key, removal] : removals_) {
+      if (removal.repeated && observed.now - removal.time < kRemovalWindow) {
+        observed.contested.insert(key);
+      }
+    }
     for (const std::string& key : local_) {
       std::set<std::string>& nodes = observed.endpoint_nodes[key];
       for (const api::ObjectPtr& slice : slices_.In(key.substr(0, key.find('/')))) {
@@ -76,6 +94,11 @@ class LoadBalancerController final : public Reconciler {
   }
 
  private:
+  struct Removal {
+    absl::Time time = absl::InfinitePast();
+    bool repeated = false;
+  };
+
   void OnService(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (before == nullptr && now == nullptr) return;
     const std::string key = client::Informer::KeyOf(now != nullptr ? *now : *before);
@@ -86,6 +109,14 @@ class LoadBalancerController final : public Reconciler {
       if (now->As<corev1::Service>().spec().external_traffic_policy() == "Local") {
         local_.insert(key);
       }
+    }
+    if (now == nullptr || HasYieldedBalancer(now->As<corev1::Service>())) {
+      removals_.erase(key);
+    } else if (before != nullptr &&
+               LostBalancerAddresses(before->As<corev1::Service>(), now->As<corev1::Service>())) {
+      const absl::Time time = context_.executor->clock().Now();
+      Removal& last = removals_[key];
+      last = {time, time - last.time < kRemovalWindow};
     }
     // A node port can conflict with a load balancer's port.
     const auto competes = [](const api::ObjectPtr& object) {
@@ -101,8 +132,9 @@ class LoadBalancerController final : public Reconciler {
   client::Informer& services_;
   client::Informer& slices_;
   client::Informer& nodes_;
-  std::set<std::string> balancers_;  // Keys of Services.
-  std::set<std::string> local_;      // Those with the external traffic policy Local.
+  std::set<std::string> balancers_;          // Keys of Services.
+  std::set<std::string> local_;              // Those with the external traffic policy Local.
+  std::map<std::string, Removal> removals_;  // The last removal of a Service's addresses.
 };
 
 }  // namespace

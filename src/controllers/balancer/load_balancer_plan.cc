@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/host_limitations.h"
@@ -10,6 +11,9 @@
 
 namespace skiff::controllers {
 namespace {
+
+constexpr char kBalancerYielded[] = "LeftToAnotherController";
+constexpr char kBalancerFieldManager[] = "kube-controller-manager";  // Of all built-in controllers.
 
 // What the status of one Service is to say.
 struct BalancerOutcome {
@@ -33,6 +37,21 @@ bool WantsBuiltinBalancer(const corev1::Service& service) {
          (balancer_class.empty() || balancer_class == api::kLoadBalancerClass) &&
          (BalancerConditionOf(service) != nullptr ||
           service.status().load_balancer().ingress().empty());
+}
+
+// Returns the field manager that has replaced this controller's addresses. One that also owns the
+// condition has copied the whole status, as the restore of a backup does.
+std::optional<std::string> OtherBalancerOf(const corev1::Service& service) {
+  if (service.status().load_balancer().ingress().empty()) return std::nullopt;
+  for (const metav1::ManagedFieldsEntry& entry : service.metadata().managed_fields()) {
+    const std::string& fields = entry.fields_v1().raw();
+    if (entry.manager() != kBalancerFieldManager && absl::StrContains(fields, "\"f:ingress\"") &&
+        !absl::StrContains(fields, api::kLoadBalancerCondition)) {
+      return entry.manager();
+    }
+  }
+  if (HasYieldedBalancer(service)) return "another controller";
+  return std::nullopt;
 }
 
 std::string BalancerHolder(const api::Object& service) {
@@ -250,7 +269,48 @@ client::Write WithdrawBalancer(const api::Object& object) {
   return client::Write::Update(std::move(changed), "status");
 }
 
+// Returns whether the Service is left to another controller, and plans what that takes.
+bool YieldBalancer(const api::ObjectPtr& object, const LoadBalancersObserved& observed,
+                   Plan* plan) {
+  const auto& service = object->As<corev1::Service>();
+  if (service.spec().type() != "LoadBalancer" || !service.spec().load_balancer_class().empty()) {
+    return false;
+  }
+  const bool has_room = std::ssize(plan->writes) < kBurst;
+  if (const auto other = OtherBalancerOf(service);
+      other && BalancerConditionOf(service) != nullptr) {
+    if (!has_room) return true;
+    auto changed = object->CopyAs<corev1::Service>();
+    api::RemoveCondition(api::kLoadBalancerCondition,
+                         changed->mutable_status()->mutable_conditions());
+    plan->writes.push_back(client::Write::Update(std::move(changed), "status"));
+    plan->events.push_back(
+        {object, "Normal", "YieldedLoadBalancer",
+         absl::StrCat("The built-in load balancer no longer serves this Service, "
+                      "because ",
+                      *other, " has assigned its address")});
+    return true;
+  }
+  if (observed.add_ons.IsDisabled(api::AddOn::kLoadBalancer)) return false;
+  if (HasYieldedBalancer(service)) return true;
+  if (!service.status().load_balancer().ingress().empty() ||
+      !observed.contested.contains(client::Informer::KeyOf(*object))) {
+    return false;
+  }
+  const BalancerOutcome outcome = PendingBalancer(
+      kBalancerYielded,
+      "Another controller keeps removing the built-in load balancer's addresses, so the Service is "
+      "left to it; to undo that, remove this condition from the Service's status");
+  if (has_room) WriteOutcome(object, outcome, observed.now, plan);
+  return true;
+}
+
 }  // namespace
+
+bool HasYieldedBalancer(const corev1::Service& service) {
+  const metav1::Condition* condition = BalancerConditionOf(service);
+  return condition != nullptr && condition->reason() == kBalancerYielded;
+}
 
 Plan PlanLoadBalancers(const LoadBalancersObserved& observed) {
   Plan plan;
@@ -258,6 +318,7 @@ Plan PlanLoadBalancers(const LoadBalancersObserved& observed) {
   std::vector<api::ObjectPtr> ours;
   for (const api::ObjectPtr& object : observed.services) {
     const auto& service = object->As<corev1::Service>();
+    if (YieldBalancer(object, observed, &plan)) continue;
     if (!observed.add_ons.IsDisabled(api::AddOn::kLoadBalancer) && WantsBuiltinBalancer(service)) {
       ours.push_back(object);
     } else if (BalancerConditionOf(service) != nullptr && has_room()) {
