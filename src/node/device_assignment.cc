@@ -25,7 +25,7 @@ namespace {
 constexpr char kDeviceResourcesAnnotation[] = "skiff.dev/device-resources";
 // One line "RESOURCE HOST-PATH" for each unit. No volume can have this name.
 constexpr char kDeviceRecord[] = "/..devices";
-constexpr char kDeviceShortage[] = "Waiting for other pods to release ";
+constexpr char kDeviceShortage[] = "Waiting for ";
 
 // By resource name, the first host path of each unit.
 using PodUnits = std::map<std::string, std::vector<std::string>>;
@@ -104,8 +104,8 @@ absl::StatusOr<PodUnits> TakeUnits(const DeviceConfig& config, const std::string
       if (!busy && taken.size() < wanted) taken.push_back(unit.files.front().host_path);
     }
     if (taken.size() == wanted) continue;
-    return absl::ResourceExhaustedError(
-        absl::StrCat(kDeviceShortage, name, ": requested ", wanted, ", free ", taken.size()));
+    return DeviceShortage(absl::StrCat("other pods to release ", name, ": requested ", wanted,
+                                       ", free ", taken.size()));
   }
   std::string record;
   for (const auto& [name, paths] : units) {
@@ -196,6 +196,10 @@ absl::Status AssignDevices(const DeviceConfig& config, const std::string& volume
     if (!units.empty()) SKIFF_RETURN_IF_ERROR(AddUnits(config.at(name), units, spec));
   }
   return absl::OkStatus();
+}
+
+absl::Status DeviceShortage(absl::string_view what) {
+  return absl::ResourceExhaustedError(absl::StrCat(kDeviceShortage, what));
 }
 
 bool IsDeviceShortage(const absl::Status& status) {

@@ -24,7 +24,8 @@ absl::Status AssignDevices(const DeviceConfig& config, const std::string& volume
                            const corev1::Pod& pod, const corev1::Container& container,
                            runtime::ContainerSpec* spec);
 
-// Returns whether AssignDevices has failed because other pods have not released their units yet.
+// The error of a container that has to wait for `what` before it can get its devices.
+absl::Status DeviceShortage(absl::string_view what);
 bool IsDeviceShortage(const absl::Status& status);
 
 }  // namespace skiff::node

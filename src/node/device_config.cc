@@ -26,8 +26,7 @@ class DevicesParser {
     SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> names, resources.Keys());
     DeviceConfig out;
     for (const std::string& name : names) {
-      if (api::IsNativeResource(name) || absl::StartsWith(name, "requests.") ||
-          !api::CheckQualifiedName("requests." + name).empty()) {
+      if (!IsExtendedResourceName(name)) {
         return resources.Error(absl::StrCat(
             "has \"", name, "\", which is not an extended resource name such as example.com/gpu"));
       }
@@ -144,6 +143,11 @@ absl::StatusOr<DeviceConfig> ParseDevicesFile(const std::string& path) {
 }
 
 }  // namespace
+
+bool IsExtendedResourceName(const std::string& name) {
+  return !api::IsNativeResource(name) && !absl::StartsWith(name, "requests.") &&
+         api::CheckQualifiedName("requests." + name).empty();
+}
 
 absl::StatusOr<DeviceConfig> ReadDevicesFile(const std::string& path) {
   if (path.empty()) return DeviceConfig();

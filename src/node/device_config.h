@@ -36,6 +36,8 @@ struct DeviceResource {
 // By resource name, such as "example.com/gpu".
 using DeviceConfig = std::map<std::string, DeviceResource>;
 
+bool IsExtendedResourceName(const std::string& name);
+
 // An empty path gives no resources. kNotFound: the file is missing. kInvalidArgument: it is
 // malformed, names something that the host lacks, or puts one device into two units.
 absl::StatusOr<DeviceConfig> ReadDevicesFile(const std::string& path);

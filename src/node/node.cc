@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/thread.h"
 #include "base/user_namespace.h"
+#include "node/host_network_ports.h"
 #include "node/local_path_deleter.h"
 #include "node/pod_refusal.h"
 #include "node/pod_spec.h"
@@ -82,7 +83,7 @@ Node::Node(NodeOptions options, client::Client* client, Executor* loop, UvExecut
       events_(client, loop, "kubelet", "kubelet", options_.name),
       pods_informer_(client, loop, api::ResourceOf<corev1::Pod>(), OfNode(options_.name)),
       node_informer_(client, loop, api::ResourceOf<corev1::Node>(), ByName(options_.name)),
-      pod_status_(context_, metrics),
+      pod_status_(context_, devices_, metrics),
       reports_(context_, this, &hooks_pool_, metrics) {}
 
 Node::~Node() {
@@ -140,6 +141,7 @@ void Node::StartOnLoop() {
   pods_informer_.Start();
   evictor_.CheckPressureLater();
   limitations_.Start();
+  plugins_.AddHandler(kDevicePluginType, &device_plugins_);
   plugins_.Start();
   if (options_.memory.has_value()) node_status_.Resume(*options_.memory);
 }
@@ -313,6 +315,7 @@ void Node::OnNewPod(const std::string& uid, const PodPtr& pod) {
   if (!typed.status().has_start_time()) pod->reporting.first_seen = loop_->clock().Monotonic();
   Admit(uid, *pod);
   limitations_.Admit(uid, *pod);
+  ReportHostNetworkClashes(context_, pod);
   for (const std::string& field : UnsupportedFields(typed)) {
     Say(*pod, "Warning", "UnsupportedField", field);
   }
@@ -488,6 +491,7 @@ void Node::Sync(const std::string& uid) {
       CancelTimers(*pod);
       probes_.Forget(uid);
       volumes_.Forget(uid);
+      devices_.Forget(uid);
       pods_.erase(uid);
       return;
     }
@@ -581,6 +585,8 @@ void Node::Halt() {
   probes_.Stop();
   limitations_.Stop();
   plugins_.Stop();
+  device_plugins_.Stop();
+  devices_.Stop();
   for (auto& [uid, pod] : pods_) {
     CancelTimers(*pod);
     pod->pulls.clear();

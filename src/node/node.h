@@ -21,6 +21,7 @@
 #include "client/event_recorder.h"
 #include "client/informer.h"
 #include "client/node_api.h"
+#include "node/devices/device_allocator.h"
 #include "node/evictor.h"
 #include "node/limitation_reporter.h"
 #include "node/log_links.h"
@@ -120,6 +121,8 @@ class Node final : public client::NodeApi, private PodWorkers {
   void Sync(const std::string& uid) override;
   void Act(const std::string& uid, const PodPlan& plan);
   void StartSandbox(const std::string& uid);
+  // Gets the devices of plugins, and then calls StartContainer.
+  void PrepareDevices(const std::string& uid, const PodPlan& plan);
   void StartContainer(const std::string& uid, const PodPlan& plan);
   // Looks whether the pod's containers can have what they are to have.
   void Judge(const std::string& uid, Pod& pod);
@@ -238,6 +241,11 @@ class Node final : public client::NodeApi, private PodWorkers {
   const NodeContext context_{options_,       client_, loop_, logger_,  events_,
                              node_informer_, pods_,   *this, running_, alive_};
   PluginRegistry plugins_{context_, uv_loop_};
+  DevicePlugins device_plugins_{context_, uv_loop_, [this] {
+                                  node_status_.ReportAgain();
+                                  devices_.SyncOwners();
+                                }};
+  DeviceAllocator devices_{context_, uv_loop_, device_plugins_};
   PodVolumes volumes_{context_, &hooks_pool_};
   PodProbes probes_{context_, &probes_pool_};
   ContainerLogs logs_{context_, pods_informer_, uv_loop_, &pool_};
@@ -245,7 +253,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   Evictor evictor_{context_, &pool_, &hooks_pool_, [this] { node_status_.ReportAgain(); }};
   PodStatusWriter pod_status_;
   ReportReader reports_;
-  NodeStatusWriter node_status_{context_, evictor_, [this] { OnHeartbeat(); }};
+  NodeStatusWriter node_status_{context_, evictor_, device_plugins_, [this] { OnHeartbeat(); }};
   LimitationReporter limitations_{context_};
   PodShutdown shutdown_{context_};
 

@@ -75,7 +75,7 @@ void Node::Act(const std::string& uid, const PodPlan& plan) {
     case PodPlan::Action::kStartSandbox:
       return StartSandbox(uid);
     case PodPlan::Action::kStartContainer:
-      return StartContainer(uid, plan);
+      return devices_.Concerns(*Find(uid)) ? PrepareDevices(uid, plan) : StartContainer(uid, plan);
     case PodPlan::Action::kResizeContainer:
       return ResizeContainer(uid, plan);
     case PodPlan::Action::kReplaceContainer:
@@ -308,6 +308,20 @@ void Node::StartSandbox(const std::string& uid) {
       });
 }
 
+void Node::PrepareDevices(const std::string& uid, const PodPlan& plan) {
+  const PodPtr pod = Find(uid);
+  pod->busy = true;
+  const bool was_deleted = pod->object->meta().has_deletion_timestamp();
+  devices_.Prepare(uid, plan.container, [=, this](const absl::Status& status) {
+    pod->busy = false;
+    if (pod->object != nullptr && pod->object->meta().has_deletion_timestamp() == was_deleted) {
+      if (status.ok()) return StartContainer(uid, plan);
+      OnStartResult(uid, plan, status);
+    }
+    if (!pod->busy) Look(uid);
+  });
+}
+
 void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
   const PodPtr pod = Find(uid);
   pod->busy = true;
@@ -416,6 +430,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   RunAction(
       uid,
       [runtime, object, plan, places, references, uid, options = &options_, puller = PullerOf(*now),
+       add_plugin_devices = devices_.EditFor(uid, plan.container),
        check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
@@ -438,6 +453,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         SKIFF_RETURN_IF_ERROR(ApplyImageSettings(*options, *runtime, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(
             AssignDevices(options->devices, places.volumes_dir, typed, *container, &*spec));
+        SKIFF_RETURN_IF_ERROR(add_plugin_devices(&*spec));
         SKIFF_RETURN_IF_ERROR(StageRunFiles(typed, places, references, &*spec));
         return runtime->StartContainer(uid, *spec).status();
       },

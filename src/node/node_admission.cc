@@ -30,6 +30,10 @@ void Node::JudgeAgain(const std::string& uid, const api::ObjectPtr& node) {
   if (pod->object != nullptr) {
     const auto now = node->CopyAs<corev1::Node>();
     node_status_.Describe(now.get());
+    // A pod waits for the devices of a plugin, which may not have started yet.
+    for (const std::string& resource : PluginResourcesOf(*now)) {
+      now->mutable_status()->mutable_allocatable()->erase(resource);
+    }
     const auto refusal = RefusalBy(*now, pod->object->As<corev1::Pod>(), OthersThan(uid));
     if (refusal) pod->memory.refusal = refusal;
     if (refusal) Say(*pod, "Warning", refusal->reason, refusal->message);

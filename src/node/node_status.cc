@@ -14,6 +14,7 @@
 #include "api/time.h"
 #include "base/architecture.h"
 #include "node/device_assignment.h"
+#include "node/devices/device_plugins.h"
 #include "node/unmet_requests.h"
 
 namespace skiff::node {
@@ -83,12 +84,14 @@ void GiveTo(const api::Object& node, metav1::ObjectMeta* lease) {
 }
 
 // An operator has changed how much there is of an extended resource ("example.com/dongle"), and
-// pods are still offered what there was.
-bool HasNewCapacity(const corev1::NodeStatus& status) {
-  const auto extended = [](const auto& amounts) {
+// pods are still offered what there was. The two differ for a plugin with unhealthy devices.
+bool HasNewCapacity(const corev1::Node& node) {
+  const corev1::NodeStatus& status = node.status();
+  const std::set<std::string> of_plugins = PluginResourcesOf(node);
+  const auto extended = [&of_plugins](const auto& amounts) {
     std::map<std::string, std::string> out;
     for (const auto& [name, amount] : amounts) {
-      if (absl::StrContains(name, "/")) out[name] = amount.string();
+      if (absl::StrContains(name, "/") && !of_plugins.contains(name)) out[name] = amount.string();
     }
     return out;
   };
@@ -177,7 +180,8 @@ void NodeStatusWriter::OnNode(const api::ObjectPtr& before, const api::ObjectPtr
     if (!node_.options.memory.has_value()) ReportNode(now);
     if (lease_timer_ == 0) RenewLease();  // It names the node as its owner.
   } else if (now != nullptr && node_.running && !full_ &&
-             HasNewCapacity(now->As<corev1::Node>().status())) {
+             (HasNewCapacity(now->As<corev1::Node>()) ||
+              plugins_.IsOutdated(now->As<corev1::Node>()))) {
     ReportNode(now);
   }
 }
@@ -242,6 +246,7 @@ void NodeStatusWriter::Describe(corev1::Node* node) const {
   const corev1::NodeStatus before =
       evictor_.UnderPressure() ? node->status() : corev1::NodeStatus();
   DescribeMachine(node_.options, now, node);
+  plugins_.Describe(node);
   corev1::NodeStatus* status = node->mutable_status();
   evictor_.DescribePressure(before, status);
   for (const std::string& pressure : pressures_) {

@@ -12,15 +12,17 @@
 
 namespace skiff::node {
 
+class DevicePlugins;
+
 // Fills in the labels, capacity, addresses and conditions of a healthy node.
 void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* node);
 
 class NodeStatusWriter {
  public:
   // `on_heartbeat` runs with each renewal of the Lease, so that an idle node wakes up only once.
-  NodeStatusWriter(const NodeContext& node, const Evictor& evictor,
+  NodeStatusWriter(const NodeContext& node, const Evictor& evictor, const DevicePlugins& plugins,
                    std::function<void()> on_heartbeat)
-      : node_(node), evictor_(evictor), on_heartbeat_(std::move(on_heartbeat)) {}
+      : node_(node), evictor_(evictor), plugins_(plugins), on_heartbeat_(std::move(on_heartbeat)) {}
   ~NodeStatusWriter() { Stop(); }
 
   // The handler of the informer of the Node.
@@ -48,6 +50,7 @@ class NodeStatusWriter {
 
   const NodeContext& node_;
   const Evictor& evictor_;
+  const DevicePlugins& plugins_;
   const std::function<void()> on_heartbeat_;
   Executor::TimerId lease_timer_ = 0;
   absl::Duration lease_due_;         // By the loop's monotonic clock.

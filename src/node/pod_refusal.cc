@@ -25,12 +25,6 @@ std::vector<corev1::ContainerPort> HostPortsOf(const corev1::Pod& pod) {
   return out;
 }
 
-bool Conflict(const corev1::ContainerPort& a, const corev1::ContainerPort& b) {
-  const auto is_any = [](const std::string& ip) { return ip.empty() || ip == "0.0.0.0"; };
-  return a.host_port() == b.host_port() && a.protocol() == b.protocol() &&
-         (a.host_ip() == b.host_ip() || is_any(a.host_ip()) || is_any(b.host_ip()));
-}
-
 api::ResourceAmounts RequestsOf(const corev1::Pod& pod) {
   api::ResourceAmounts out = api::PodRequests(pod);
   api::AddAmounts(api::AmountsOf(pod.spec().overhead()), &out);
@@ -73,6 +67,12 @@ Refusal ByPredicate(const std::string& name, absl::string_view why) {
 }
 
 }  // namespace
+
+bool HostPortsConflict(const corev1::ContainerPort& a, const corev1::ContainerPort& b) {
+  const auto is_any = [](const std::string& ip) { return ip.empty() || ip == "0.0.0.0"; };
+  return a.host_port() == b.host_port() && a.protocol() == b.protocol() &&
+         (a.host_ip() == b.host_ip() || is_any(a.host_ip()) || is_any(b.host_ip()));
+}
 
 std::optional<Refusal> RefusalOf(const corev1::Pod& pod) {
   const auto label = pod.metadata().labels().find("kubernetes.io/os");
@@ -118,7 +118,7 @@ std::optional<Refusal> RefusalBeside(const corev1::Pod& pod,
   for (const corev1::Pod* other : others) {
     for (const corev1::ContainerPort& taken : HostPortsOf(*other)) {
       for (const corev1::ContainerPort& port : wanted) {
-        if (!Conflict(port, taken)) continue;
+        if (!HostPortsConflict(port, taken)) continue;
         return ByPredicate("NodePorts",
                            "node(s) didn't have free ports for the requested pod ports");
       }

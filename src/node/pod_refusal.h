@@ -15,6 +15,9 @@ struct Refusal {
   std::string message;  // Names what is wrong, and what would be right.
 };
 
+// Whether both would listen on the same port of an address of the host.
+bool HostPortsConflict(const corev1::ContainerPort& a, const corev1::ContainerPort& b);
+
 // Nothing if the pod may run.
 std::optional<Refusal> RefusalOf(const corev1::Pod& pod);
 

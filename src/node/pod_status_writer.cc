@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "api/containers.h"
 #include "api/same.h"
+#include "node/devices/device_allocator.h"
 #include "node/pod_status.h"
 #include "node/run_files.h"
 
@@ -133,6 +134,7 @@ void PodStatusWriter::Write(const std::string& uid) {
   corev1::PodStatus status = MakeStatusAfterReplacements(*pod, inputs);
   if (DelaysForReplacement(node_, *pod, status, [this, uid] { Write(uid); })) return;
   if (pod->reporting.writing) return;
+  devices_.DescribeHealth(uid, &status);
   if (status.phase() != "Pending") RecordPodStart(*pod);
   // Fields that are set to nothing are no news: the API does not keep them.
   if (api::LooksSame(status, typed.status()) ||

@@ -12,10 +12,13 @@
 
 namespace skiff::node {
 
+class DeviceAllocator;
+
 class PodStatusWriter {
  public:
   // `metrics` may be null.
-  PodStatusWriter(const NodeContext& node, Metrics* metrics) : node_(node), metrics_(metrics) {}
+  PodStatusWriter(const NodeContext& node, DeviceAllocator& devices, Metrics* metrics)
+      : node_(node), devices_(devices), metrics_(metrics) {}
 
   // Writes the status if it has changed, and syncs the pod afterwards.
   void Write(const std::string& uid);
@@ -35,6 +38,7 @@ class PodStatusWriter {
   void NotifyIfFlushed();
 
   const NodeContext& node_;
+  DeviceAllocator& devices_;
   Metrics* const metrics_;
   prometheus::Histogram* pod_start_durations_ = nullptr;  // Null until a pod has started.
   std::function<void()> flushed_;

@@ -71,7 +71,8 @@ class CdiIndex {
     SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(text));
     if (documents.size() != 1) return absl::InvalidArgumentError("it must hold one document");
     SKIFF_ASSIGN_OR_RETURN(api::JsonValue document, api::JsonValue::Parse(documents[0]));
-    const CdiSpecFile& file = files_.emplace_back(CdiSpecFile{directory, path, std::move(document)});
+    const CdiSpecFile& file =
+        files_.emplace_back(CdiSpecFile{directory, path, std::move(document)});
     const ConfigField root(&file.document, "");
     SKIFF_RETURN_IF_ERROR(
         root.CheckKeys({"cdiVersion", "kind", "annotations", "devices", "containerEdits"}));

@@ -1,5 +1,5 @@
-// The Container Device Interface: devices that specifications in /etc/cdi and /var/run/cdi describe.
-// The files are read on every call, because an upgrade of a driver rewrites them.
+// The Container Device Interface: devices that specifications in /etc/cdi and /var/run/cdi
+// describe. The files are read on every call, because an upgrade of a driver rewrites them.
 //
 // Threads: any; blocks on the disk.
 #pragma once

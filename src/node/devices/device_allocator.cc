@@ -102,10 +102,12 @@ class DeviceAllocator::Preparation : public std::enable_shared_from_this<Prepara
       const Candidates candidates = CandidatesFor(demand, *plugin);
       const auto usable = candidates.required.size() + candidates.free.size();
       if (usable < static_cast<size_t>(demand.count)) {
-        return Finish(DeviceShortage(absl::StrCat("healthy devices of ", demand.resource,
-                                                  ": requested ", demand.count, ", free ", usable)));
+        return Finish(
+            DeviceShortage(absl::StrCat("healthy devices of ", demand.resource, ": requested ",
+                                        demand.count, ", free ", usable)));
       }
-      if (plugin->has_preferences && !preferred_ && std::ssize(candidates.required) < demand.count) {
+      if (plugin->has_preferences && !preferred_ &&
+          std::ssize(candidates.required) < demand.count) {
         return AskForPreference(demand, *plugin, candidates);
       }
       Choose(demand, candidates);
@@ -129,11 +131,13 @@ class DeviceAllocator::Preparation : public std::enable_shared_from_this<Prepara
     const std::set<std::string> used = owner_.UsedByOthers(uid_, demand.resource);
     Candidates out;
     for (const auto& [id, healthy] : plugin.devices) {
-      if (healthy && !used.contains(id) && !kept_[demand.resource].contains(id)) out.free.insert(id);
+      if (healthy && !used.contains(id) && !kept_[demand.resource].contains(id))
+        out.free.insert(id);
     }
     const auto require = [&](const Allocation& earlier) {
       for (const std::string& id : earlier.ids()) {
-        if (std::ssize(out.required) == demand.count || earlier.resource() != demand.resource) break;
+        if (std::ssize(out.required) == demand.count || earlier.resource() != demand.resource)
+          break;
         if (out.free.erase(id) > 0) out.required.push_back(id);
       }
     };
@@ -151,12 +155,13 @@ class DeviceAllocator::Preparation : public std::enable_shared_from_this<Prepara
     one->mutable_must_include()->Add(candidates.required.begin(), candidates.required.end());
     one->set_size(demand.count);
     owner_.consulted_.insert(demand.resource);
-    Call<deviceplugin::DeviceIdsByContainer>(
-        plugin, demand.resource, "GetPreferredAllocation", request, [this](const auto& response) {
-          preferred_.emplace();
-          if (!response.containers().empty()) *preferred_ = response.containers(0);
-          ChooseNext();
-        });
+    Call<deviceplugin::DeviceIdsByContainer>(plugin, demand.resource, "GetPreferredAllocation",
+                                             request, [this](const auto& response) {
+                                               preferred_.emplace();
+                                               if (!response.containers().empty())
+                                                 *preferred_ = response.containers(0);
+                                               ChooseNext();
+                                             });
   }
 
   void Choose(const DeviceDemand& demand, Candidates candidates) {
@@ -233,8 +238,9 @@ class DeviceAllocator::Preparation : public std::enable_shared_from_this<Prepara
         [this, resource, method, then = std::move(then)](const absl::StatusOr<Response>& response) {
           if (method == "GetPreferredAllocation") owner_.consulted_.erase(resource);
           if (response.ok()) return then(*response);
-          Finish(absl::UnknownError(absl::StrCat(method, " of the device plugin of ", resource,
-                                                 " failed: ", DescribeGrpcError(response.status()))));
+          Finish(
+              absl::UnknownError(absl::StrCat(method, " of the device plugin of ", resource,
+                                              " failed: ", DescribeGrpcError(response.status()))));
         });
   }
 

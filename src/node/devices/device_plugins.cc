@@ -163,8 +163,8 @@ absl::Status DevicePlugins::CheckPlugin(const RegisteredPlugin& plugin) const {
         "\"", plugin.name, "\" is not an extended resource name such as example.com/gpu"));
   }
   if (!node_.options.devices.contains(plugin.name)) return absl::OkStatus();
-  return absl::AlreadyExistsError(absl::StrCat(
-      "the node's devices file has the resource ", plugin.name, "; remove it there first"));
+  return absl::AlreadyExistsError(absl::StrCat("the node's devices file has the resource ",
+                                               plugin.name, "; remove it there first"));
 }
 
 void DevicePlugins::Register(const RegisteredPlugin& plugin,

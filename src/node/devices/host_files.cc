@@ -62,7 +62,8 @@ absl::Status AddHostDeviceNodes(const std::string& host_path, const std::string&
     const absl::StatusOr<runtime::Device> device = ReadHostDeviceNode(it->path());
     if (!device.ok()) continue;
     const std::string below = it->path().string().substr(host_path.size());
-    SKIFF_RETURN_IF_ERROR(AddDeviceNode(*device, absl::StrCat(path, "/", below), permissions, spec));
+    SKIFF_RETURN_IF_ERROR(
+        AddDeviceNode(*device, absl::StrCat(path, "/", below), permissions, spec));
     any = true;
   }
   if (any && !error) return absl::OkStatus();
