@@ -5,7 +5,7 @@ import os
 import threading
 
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"  # The tests fork only to execute programs.
-import grpc  # noqa: E402
+import grpc
 
 
 def varint(number):
