@@ -8,6 +8,7 @@
 #include "google/protobuf/util/message_differencer.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
+#include "k8s.io/api/storage/v1/generated.pb.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -48,6 +49,10 @@ class NodeWriteCheck {
     if (resource == &api::ResourceOf<corev1::Secret>()) {
       return CheckRunOutputSecret(request_, node_.name, object);
     }
+    if (resource == &api::ResourceOf<storagev1::CSINode>()) {
+      return request_.name == node_.name ? "" : "can only access the CSINode with its own name";
+    }
+    if (resource == &api::ResourceOf<corev1::PersistentVolumeClaim>()) return OfClaim(object);
     if (resource == &api::ResourceOf<coordinationv1::Lease>()) {
       const bool own = request_.name_space == "kube-node-lease" && request_.name == node_.name;
       return own ? "" : "can only access the lease with its own name in kube-node-lease";
@@ -125,6 +130,27 @@ class NodeWriteCheck {
     const std::string label = ForbiddenLabelChange(pod->meta(), *api::MetaOf(*object),
                                                    [](absl::string_view) { return false; });
     return label.empty() ? "" : "cannot update labels through pod status";
+  }
+
+  std::string OfClaim(const google::protobuf::Message* object) const {
+    if (object == nullptr || request_.old == nullptr || request_.subresource != "status") {
+      return "can only update the status of persistent volume claims";
+    }
+    const auto without_expansion = [](const google::protobuf::Message& message) {
+      auto claim = static_cast<const corev1::PersistentVolumeClaim&>(message);
+      claim.clear_spec();  // A status update cannot change it.
+      claim.mutable_metadata()->clear_resource_version();
+      claim.mutable_metadata()->clear_managed_fields();
+      claim.mutable_status()->clear_capacity();
+      claim.mutable_status()->clear_conditions();
+      claim.mutable_status()->clear_allocated_resources();
+      claim.mutable_status()->clear_allocated_resource_statuses();
+      return claim;
+    };
+    return google::protobuf::util::MessageDifferencer::Equivalent(without_expansion(*request_.old),
+                                                                  without_expansion(*object))
+               ? ""
+               : "can only update a claim's capacity, conditions and allocated resources";
   }
 
   std::string OfToken(const authenticationv1::TokenRequest& token) const {

@@ -10,6 +10,7 @@
 #include "apiserver/auth/node_identity.h"
 #include "client/run_protocol.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
+#include "k8s.io/api/storage/v1/generated.pb.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -43,6 +44,7 @@ constexpr NodeRule kNodeRules[] = {
     {"networking.k8s.io", "networkpolicies", "get list watch"},
     {"node.k8s.io", "runtimeclasses", "get list watch"},
     {"storage.k8s.io", "csidrivers", "get list watch"},
+    {"storage.k8s.io", "csinodes", "create"},
 };
 
 bool IsVerbAmong(absl::string_view verb, absl::string_view verbs) {
@@ -72,6 +74,7 @@ bool PodUsesSecret(const corev1::Pod& pod, absl::string_view name) {
   const auto in_volume = [&](const corev1::Volume& volume) {
     const corev1::VolumeSource& source = volume.volume_source();
     return source.secret().secret_name() == name ||
+           source.csi().node_publish_secret_ref().name() == name ||
            absl::c_any_of(source.projected().sources(),
                           [&](const auto& one) { return named(one.secret()); });
   };
@@ -170,7 +173,12 @@ class NodeRelations {
       return IsVerbAmong(asked.verb, "get list watch") &&
              ReadsOwn<certificatesv1::PodCertificateRequest>(asked);
     }
+    if (asked.group == "storage.k8s.io") return AllowsStorage(asked, resource);
     if (!asked.group.empty()) return false;
+    if (resource == "persistentvolumeclaims/status") {
+      return IsVerbAmong(asked.verb, "get update patch") &&
+             Uses(PodUsesClaim, asked.name_space, asked.name);
+    }
     if (resource == "serviceaccounts/token") {
       return asked.verb == "create" && Uses(PodUsesAccount, asked.name_space, asked.name);
     }
@@ -183,6 +191,7 @@ class NodeRelations {
     if (resource == "secrets") {
       // Lists and watches are narrowed by RestrictSecretsOfNode.
       return Uses(PodUsesSecret, asked.name_space, asked.name) ||
+             (asked.verb == "get" && UsesVolumeSecret(asked.name_space, asked.name)) ||
              (ServedIngressUsesSecret(state_, asked.name_space, asked.name) &&
               (asked.verb != "get" || IsTlsSecretOrAbsent(state_, asked.name_space, asked.name)));
     }
@@ -211,6 +220,34 @@ class NodeRelations {
   }
 
  private:
+  bool AllowsStorage(const Attributes& asked, const std::string& resource) const {
+    if (resource == "volumeattachments") {
+      return asked.verb == "get" && ReadsOwn<storagev1::VolumeAttachment>(asked);
+    }
+    return resource == "csinodes" && asked.name == node_ &&
+           IsVerbAmong(asked.verb, "get update patch delete");
+  }
+
+  // Only the Secrets that a CSI driver gets from the node; those of its controller stay hidden.
+  bool UsesVolumeSecret(absl::string_view name_space, absl::string_view name) const {
+    if (name.empty()) return false;
+    const auto named = [&](const corev1::SecretReference& secret) {
+      return secret.name() == name && secret.namespace_() == name_space;
+    };
+    bool found = false;
+    state_.Scan(store::Prefix(api::ResourceOf<corev1::PersistentVolume>()), "",
+                [&](absl::string_view, const api::ObjectPtr& volume) {
+                  const auto& spec = volume->As<corev1::PersistentVolume>().spec();
+                  const auto& csi = spec.persistent_volume_source().csi();
+                  found =
+                      (named(csi.node_stage_secret_ref()) || named(csi.node_publish_secret_ref()) ||
+                       named(csi.node_expand_secret_ref())) &&
+                      Uses(PodUsesClaim, spec.claim_ref().namespace_(), spec.claim_ref().name());
+                  return !found;
+                });
+    return found;
+  }
+
   bool UsesVolume(absl::string_view name) const {
     const api::ObjectPtr volume =
         state_.Get(store::Key(api::ResourceOf<corev1::PersistentVolume>(), "", name));
