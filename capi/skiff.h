@@ -962,6 +962,7 @@ SKIFF_API void skiff_options_set_test_api(skiff_options* options, int on);
  * kube-apiserver-serving-clustertrustbundle-publisher-controller,
  * podcertificaterequest-cleaner-controller, local-path-provisioner,
  * local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
+ * persistentvolume-attach-detach-controller,
  * persistentvolume-binder-controller, persistentvolume-protection-controller,
  * persistentvolumeclaim-usage-controller,
  * persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,

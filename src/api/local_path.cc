@@ -19,7 +19,7 @@ std::optional<LocalPathVolume> LocalPathOf(const corev1::PersistentVolume& volum
     return found == csi.volume_attributes().end() ? std::string() : found->second;
   };
   return LocalPathVolume{csi.volume_handle(), attribute(kVolumeNodeKey),
-                         attribute(kSharedDirectoryKey)};
+                         attribute(kSharedDirectoryKey), attribute(kEnforceSizeKey) == "true"};
 }
 
 bool IsLocalPathHandle(absl::string_view handle) {
@@ -50,8 +50,18 @@ std::string LocalPathRejection(const storagev1::StorageClass& storage_class,
   const std::map<std::string, std::string> sorted(storage_class.parameters().begin(),
                                                   storage_class.parameters().end());
   for (const auto& [key, value] : sorted) {
+    if (key == kEnforceSizeKey) {
+      if (value != "true" && value != "false") {
+        return absl::StrCat("parameter ", key, " must be true or false, not \"", value, "\"");
+      }
+      if (value == "true" && sorted.contains(kSharedDirectoryKey)) {
+        return "the size of a volume in a sharedDirectory cannot be enforced; remove a parameter";
+      }
+      continue;
+    }
     if (key != kSharedDirectoryKey) {
-      return absl::StrCat("unknown parameter \"", key, "\"; the only one is ", kSharedDirectoryKey);
+      return absl::StrCat("unknown parameter \"", key, "\"; the parameters are ", kEnforceSizeKey,
+                          " and ", kSharedDirectoryKey);
     }
     if (!absl::StartsWith(value, "/")) {
       return absl::StrCat("parameter ", key, " must be an absolute path, not \"", value, "\"");

@@ -32,6 +32,8 @@ inline constexpr char kLocalPathFinalizer[] = "local-path.skiff.dev/reclaim";
 inline constexpr char kLocalPathUsedAnnotation[] = "local-path.skiff.dev/used";
 // A StorageClass parameter and volume attribute: a directory that all nodes share.
 inline constexpr char kSharedDirectoryKey[] = "sharedDirectory";
+// A StorageClass parameter and volume attribute: "true" gives a volume a file system of its size.
+inline constexpr char kEnforceSizeKey[] = "enforceSize";
 // A volume attribute: the node that holds a volume which is not shared.
 inline constexpr char kVolumeNodeKey[] = "node";
 
@@ -43,6 +45,7 @@ struct LocalPathVolume {
   std::string handle;            // The name of the volume's directory.
   std::string node;              // Empty for a shared volume.
   std::string shared_directory;  // Empty for a volume on one node.
+  bool enforces_size = false;
 };
 
 // Returns nothing if the volume has another source.

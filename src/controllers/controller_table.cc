@@ -27,6 +27,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"local-path-provisioner", MakeLocalPathProvisioner},
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
       {"node-ipam-controller", MakeNodeIpamController},
+      {"persistentvolume-attach-detach-controller", MakeAttachDetachController},
       {"persistentvolume-binder-controller", MakeVolumeBinder},
       {"podcertificaterequest-cleaner-controller", MakePodCertificateRequestCleaner},
       {"persistentvolumeclaim-usage-controller", MakeClaimUsageController},

@@ -60,8 +60,26 @@ api::MessagePtr MakeLocalPathVolume(const corev1::PersistentVolumeClaim& claim,
   return api::ReserveFor(volume, claim);
 }
 
-// The size of a directory is advisory, so expansion only updates the two objects.
-Plan PlanExpansion(const api::ObjectPtr& object, const api::ObjectPtr& volume) {
+// The node grows the file system to the volume's capacity, and then updates the claim's.
+Plan PlanEnforcedExpansion(const api::Object& object, const api::Object& volume, absl::Time now) {
+  auto claim = object.CopyAs<corev1::PersistentVolumeClaim>();
+  auto grown = volume.CopyAs<corev1::PersistentVolume>();
+  const api::Quantity wanted = api::RequestedStorage(*claim);
+  auto& statuses = *claim->mutable_status()->mutable_allocated_resource_statuses();
+  if (api::StorageCapacity(*grown) == wanted && statuses.contains("storage")) return {};
+  (*grown->mutable_spec()->mutable_capacity())["storage"] = wanted.ToProto();
+  statuses["storage"] = "NodeResizePending";
+  api::SetCondition("FileSystemResizePending", "True", "",
+                    "Waiting for a pod to use the volume, so that its node grows the file system.",
+                    now, claim->mutable_status()->mutable_conditions());
+  Plan plan;
+  plan.writes.push_back(client::Write::Update(std::move(grown)));
+  plan.writes.push_back(client::Write::Update(std::move(claim), "status"));
+  return plan;
+}
+
+// The size of a plain directory is advisory, so its expansion only updates the two objects.
+Plan PlanExpansion(const api::ObjectPtr& object, const api::ObjectPtr& volume, absl::Time now) {
   const auto& claim = object->As<corev1::PersistentVolumeClaim>();
   const api::Quantity wanted = api::RequestedStorage(claim);
   if (volume == nullptr || wanted <= api::AmountsOf(claim.status().capacity())["storage"])
@@ -73,6 +91,7 @@ Plan PlanExpansion(const api::ObjectPtr& object, const api::ObjectPtr& volume) {
                            "waiting for an external controller to expand this PVC"});
     return plan;
   }
+  if (api::LocalPathOf(*grown)->enforces_size) return PlanEnforcedExpansion(*object, *volume, now);
   if (api::StorageCapacity(*grown) < wanted) {
     (*grown->mutable_spec()->mutable_capacity())["storage"] = wanted.ToProto();
   }
@@ -135,7 +154,7 @@ class LocalPathProvisioner final : public Reconciler {
     if (object == nullptr || object->meta().has_deletion_timestamp()) return {};
     const auto& claim = object->As<corev1::PersistentVolumeClaim>();
     if (claim.status().phase() == "Bound") {
-      return PlanExpansion(object, VolumeOf(*object));
+      return PlanExpansion(object, VolumeOf(*object), executor_->clock().Now());
     }
     if (!claim.spec().volume_name().empty() ||
         api::AnnotationValue(claim.metadata(), api::kProvisionerAnnotation) !=

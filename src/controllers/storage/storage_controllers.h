@@ -9,6 +9,8 @@ namespace skiff::controllers {
 
 // Binds claims to volumes and maintains the phases of both.
 std::unique_ptr<Reconciler> MakeVolumeBinder(const ControllerContext& context);
+// Creates and deletes the VolumeAttachments of CSI volumes.
+std::unique_ptr<Reconciler> MakeAttachDetachController(const ControllerContext& context);
 // Maintains the Unused condition of bound claims.
 std::unique_ptr<Reconciler> MakeClaimUsageController(const ControllerContext& context);
 // Creates the claims of generic ephemeral volumes.
