@@ -17,6 +17,7 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
+#include "node/csi/csi_mount.h"
 
 namespace skiff::node {
 namespace {
@@ -195,6 +196,8 @@ std::string NormalizedPath(const std::string& path) {
 }
 
 void ReleaseHostPaths(const std::string& state_dir) {
+  const bool standard = OwnerOfHostDir(kKubeletDir) == state_dir;
+  DetachCsiMounts(standard ? kKubeletDir : state_dir + kPrivateKubeletDir).IgnoreError();
   if (OwnerOfHostDir(kPodLogsDir) == state_dir) {
     std::error_code ignored;
     for (const std::string& name : ListDirectory(kPodLogsDir)) {

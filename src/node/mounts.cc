@@ -75,6 +75,20 @@ absl::Status CheckDirectoryResponds(const std::string& path) {
   return *error == 0 ? absl::OkStatus() : ErrnoStatus(*error, path);
 }
 
+absl::Status MakeMountShared(const std::string& path) {
+  std::error_code error;
+  std::filesystem::path root = std::filesystem::canonical(path, error);
+  if (error) return ErrnoStatus(error.value(), path);
+  // EINVAL: the path is not the root of a mount.
+  while (mount(nullptr, root.c_str(), nullptr, MS_SHARED, nullptr) != 0) {
+    if (errno != EINVAL || root == "/") {
+      return ErrnoStatus(errno, "make the mount of " + path + " shared for Bidirectional");
+    }
+    root = root.parent_path();
+  }
+  return absl::OkStatus();
+}
+
 absl::Status UnmountBelow(const std::string& dir) {
   std::error_code error;
   const std::filesystem::path canonical = std::filesystem::canonical(dir, error);

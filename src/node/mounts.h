@@ -12,6 +12,10 @@ namespace skiff::node {
 // Checks that `path` is a directory and that its file system responds.
 absl::Status CheckDirectoryResponds(const std::string& path);
 
+// Makes the mount that holds `path` shared, as systemd does with all mounts at boot, so that mounts
+// below `path` propagate between the host and containers (mount_namespaces(7)).
+absl::Status MakeMountShared(const std::string& path);
+
 // Detaches every mount at or below `dir`, bind mounts included. The mounted data is not touched.
 absl::Status UnmountBelow(const std::string& dir);
 

@@ -15,7 +15,9 @@
 #include "base/status.h"
 #include "base/thread.h"
 #include "base/user_namespace.h"
+#include "node/csi/csi_volumes.h"
 #include "node/host_network_ports.h"
+#include "node/host_paths.h"
 #include "node/local_path_deleter.h"
 #include "node/pod_refusal.h"
 #include "node/pod_spec.h"
@@ -137,6 +139,11 @@ void Node::StartOnLoop() {
   node_informer_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (before != nullptr || now != nullptr) volume_deleter_->OnNode(now);
   });
+  if (options_.host_paths != nullptr && uv_loop_ != nullptr) {
+    csi_ = std::make_unique<CsiVolumes>(context_, uv_loop_, &hooks_pool_);
+    plugins_.AddHandler(kCsiPluginType, csi_->plugin_handler());
+    node_informer_.AddHandler([this](const auto&, const auto&) { csi_->OnNodeChanged(); });
+  }
   node_informer_.Start();
   pods_informer_.Start();
   evictor_.CheckPressureLater();
@@ -259,6 +266,7 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     RetainAddresses();
     RemoveForgottenVolumes();
     log_links_.Start();
+    if (csi_ != nullptr) csi_->OnPodsListed();
     std::vector<std::string> orphans;
     for (const auto& [uid, pod] : pods_) {
       if (pod->object == nullptr) orphans.push_back(uid);
@@ -316,7 +324,7 @@ void Node::OnNewPod(const std::string& uid, const PodPtr& pod) {
   Admit(uid, *pod);
   limitations_.Admit(uid, *pod);
   ReportHostNetworkClashes(context_, pod);
-  for (const std::string& field : UnsupportedFields(typed)) {
+  for (const std::string& field : UnsupportedFields(typed, PlacesOf(uid, *pod).on_host)) {
     Say(*pod, "Warning", "UnsupportedField", field);
   }
   volumes_.Follow(uid, *pod);
@@ -478,6 +486,7 @@ void Node::Sync(const std::string& uid) {
   const PodPtr pod = Find(uid);
   if (pod != nullptr) logs_.EndFollowers(uid, *pod);
   if (pod != nullptr) log_links_.Update(uid, *pod);
+  if (csi_ != nullptr) csi_->OnPodChanged(uid);
   if (pod == nullptr || !running_ || pod->busy) return;  // At its end the action comes back here.
   if (pod->awaits_admission && pod->object != nullptr &&
       !pod->object->meta().has_deletion_timestamp()) {
@@ -509,6 +518,7 @@ void Node::Sync(const std::string& uid) {
   // holds it, and then it says how its containers have ended.
   if (pod->removed) {
     if (!pod->object->meta().finalizers().empty()) pod_status_.Write(uid);
+    if (csi_ != nullptr && csi_->Holds(uid)) return;
     return pod_status_.DeleteObject(uid);
   }
   if (StoresOutputsNow(*pod, shutdown_)) return StoreRunOutputs(context_, uid);
@@ -523,7 +533,10 @@ void Node::Sync(const std::string& uid) {
   if (plan.action == PodPlan::Action::kStartContainer && LacksNetwork(*pod)) {
     plan.action = PodPlan::Action::kStartSandbox;
   }
-  if (WaitsForImage(*pod, plan)) plan.action = PodPlan::Action::kNone;
+  if (WaitsForImage(*pod, plan) || (plan.action == PodPlan::Action::kStartContainer &&
+                                    csi_ != nullptr && csi_->IsPending(uid))) {
+    plan.action = PodPlan::Action::kNone;
+  }
   if (plan.whole_pod && !pod->memory.ending_since) {
     pod->memory.ending_since = now;
     if (!pod->object->meta().has_deletion_timestamp() &&
@@ -582,6 +595,7 @@ void Node::Halt() {
   node_informer_.Stop();
   if (volume_deleter_ != nullptr) volume_deleter_->OnNode(nullptr);
   volumes_.Stop();
+  if (csi_ != nullptr) csi_->Stop();
   probes_.Stop();
   limitations_.Stop();
   plugins_.Stop();
@@ -692,6 +706,9 @@ absl::Status Node::RemoveAllPods() {
     // What is over holds nothing of the machine: its records and logs are its object's to keep.
     result.Update(state.alive ? runtime->RemovePod(state.uid) : runtime->StopPod(state.uid));
     result.Update(RemoveVolumes(VolumesDir(state.uid)));
+  }
+  if (const auto dir = csi_ == nullptr ? std::nullopt : options_.host_paths->kubelet_dir()) {
+    result.Update(DetachCsiMounts(*dir));
   }
   return result;
 }

@@ -38,6 +38,7 @@
 
 namespace skiff::node {
 
+class CsiVolumes;
 class LocalPathDeleter;
 
 class Node final : public client::NodeApi, private PodWorkers {
@@ -265,7 +266,8 @@ class Node final : public client::NodeApi, private PodWorkers {
   CountedPool slow_actions_pool_{this, std::numeric_limits<int>::max()};
   CountedPool streams_pool_{this, /*own_threads=*/4};  // Streams that are being opened.
   std::unique_ptr<LocalPathDeleter> volume_deleter_;   // Null until the node has started.
-  std::shared_ptr<StatsSampler> sampler_;              // Null until usage is first read.
+  std::unique_ptr<CsiVolumes> csi_;        // Null until then, and if pods are simulated.
+  std::shared_ptr<StatsSampler> sampler_;  // Null until usage is first read.
 };
 
 }  // namespace skiff::node

@@ -11,6 +11,7 @@
 #include "api/system_objects.h"
 #include "base/status.h"
 #include "node/address_claim.h"
+#include "node/csi/csi_volumes.h"
 #include "node/device_assignment.h"
 #include "node/handlers.h"
 #include "node/image_settings.h"
@@ -427,6 +428,11 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   runtime::Runtime* runtime = now->runtime;
   PodPlaces places = PlacesOf(uid, *now);
   places.service_env = std::move(services);
+  if (csi_ != nullptr && runtime->RunsProcesses() &&
+      !csi_->Request(object->As<corev1::Pod>(), references, &places)) {
+    now->busy = false;
+    return Look(uid);
+  }
   RunAction(
       uid,
       [runtime, object, plan, places, references, uid, options = &options_, puller = PullerOf(*now),

@@ -22,10 +22,17 @@ using References = std::map<std::string, api::ObjectPtr>;
 
 using Variables = std::vector<std::pair<std::string, std::string>>;
 
+// A CSI volume that its driver has published for a pod.
+struct PublishedVolume {
+  std::string path;
+  bool needs_fs_group = false;
+};
+
 // Where a pod is, and what it sees of its node.
 struct PodPlaces {
   std::string volumes_dir;     // Of this pod; empty: simulated, nothing is made.
   std::string local_path_dir;  // Holds the node's local-path volumes.
+  std::map<std::string, PublishedVolume> csi_volumes;  // By the name of the pod's volume.
   std::string log_dir;
   HostPaths* host_paths = nullptr;  // Null: hostPath volumes are not mapped.
   std::string files_dir;            // For its hosts, hostname and resolv.conf; empty: it gets none.

@@ -16,7 +16,9 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
+#include "node/block_devices.h"
 #include "node/host_path_mounts.h"
+#include "node/mounts.h"
 #include "node/pids_limit.h"
 #include "node/pod_disk.h"
 #include "node/pod_env.h"
@@ -69,13 +71,45 @@ bool HoldsApiObjects(const corev1::Volume& volume) {
 bool IsReadOnly(const corev1::Volume& volume) {
   const corev1::VolumeSource& source = volume.volume_source();
   return HoldsApiObjects(volume) || source.has_image() ||
-         source.persistent_volume_claim().read_only() || source.nfs().read_only();
+         source.persistent_volume_claim().read_only() || source.nfs().read_only() ||
+         source.csi().read_only();
+}
+
+// Returns why the pod's containers can have neither Bidirectional mounts nor block devices, or "".
+std::string WhyIsolatedFromHost(const corev1::Pod& pod, bool on_host) {
+  if (Rootless()) return "without root, ";
+  if (on_host) return "with runtimeClassName process, ";
+  return api::WantsUserNamespace(pod.spec()) ? "with hostUsers: false, " : "";
+}
+
+// Also for the pod's other containers, which must receive the mounts even if they start first.
+absl::Status ShareBidirectionalVolumes(const corev1::PodSpec& spec,
+                                       const std::map<std::string, std::string>& volumes) {
+  absl::Status result;
+  const auto visit = [&](const auto& container) {
+    for (const corev1::VolumeMount& mount : container.volume_mounts()) {
+      if (mount.mount_propagation() != "Bidirectional" || !volumes.contains(mount.name())) continue;
+      result.Update(MakeMountShared(volumes.at(mount.name())));
+    }
+  };
+  for (const corev1::Container& container : spec.init_containers()) visit(container);
+  for (const corev1::Container& container : spec.containers()) visit(container);
+  for (const corev1::EphemeralContainer& added : spec.ephemeral_containers()) {
+    visit(added.ephemeral_container_common());
+  }
+  return result;
 }
 
 absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& container,
                        const PodPlaces& places, const References& references,
                        runtime::ContainerSpec* out) {
   SKIFF_ASSIGN_OR_RETURN(const auto volumes, MakeVolumes(pod, places, references));
+  const bool linked =
+      !places.volumes_dir.empty() && WhyIsolatedFromHost(pod, places.on_host).empty();
+  if (linked) {
+    SKIFF_RETURN_IF_ERROR(ShareBidirectionalVolumes(pod.spec(), volumes));
+    SKIFF_RETURN_IF_ERROR(AddBlockDevices(container, volumes, &out->devices));
+  }
   std::set<std::string> read_only;
   std::map<std::string, std::string> images;
   for (const corev1::Volume& volume : pod.spec().volumes()) {
@@ -97,6 +131,7 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
     // Whoever did not ask for it can do without.
     to.optional = absl::StartsWith(mount.name(), "kube-api-access-");
     to.propagate_from_host = mount.mount_propagation() == "HostToContainer";
+    to.propagate_to_host = linked && mount.mount_propagation() == "Bidirectional";
     const std::string sub_path =
         mount.sub_path_expr().empty() ? mount.sub_path() : Expand(mount.sub_path_expr(), out->env);
     if (const auto image = images.find(mount.name()); image != images.end()) {
@@ -198,16 +233,17 @@ std::string Unsupported(const std::string& field, const std::string& what) {
 }
 
 void CheckContainer(const corev1::Container& container, const std::string& path,
-                    std::vector<std::string>* out) {
+                    const std::string& isolated, std::vector<std::string>* out) {
   const auto& security = container.security_context();
   for (const corev1::VolumeMount& mount : container.volume_mounts()) {
-    if (mount.mount_propagation() == "Bidirectional") {
+    if (!isolated.empty() && mount.mount_propagation() == "Bidirectional") {
       out->push_back(Unsupported(path + ".volumeMounts.mountPropagation: Bidirectional",
-                                 "mounts of the container stay its own"));
+                                 isolated + "mounts of the container stay its own"));
     }
   }
-  if (!container.volume_devices().empty()) {
-    out->push_back(Unsupported(path + ".volumeDevices", "the container gets no block device"));
+  if (!isolated.empty() && !container.volume_devices().empty()) {
+    out->push_back(
+        Unsupported(path + ".volumeDevices", isolated + "the container gets no block device"));
   }
   if (security.has_se_linux_options()) {
     out->push_back(Unsupported(path + ".securityContext.seLinuxOptions", "it is left out"));
@@ -248,14 +284,17 @@ std::vector<std::string> ReferencesOf(const corev1::PodSpec& spec) {
   return {out.begin(), out.end()};
 }
 
-std::vector<std::string> UnsupportedFields(const corev1::Pod& pod) {
+std::vector<std::string> UnsupportedFields(const corev1::Pod& pod, bool on_host) {
+  const std::string isolated = WhyIsolatedFromHost(pod, on_host);
   std::vector<std::string> out;
   const corev1::PodSpec& spec = pod.spec();
   for (const corev1::Container& container : spec.init_containers()) {
-    CheckContainer(container, absl::StrCat("spec.initContainers[", container.name(), "]"), &out);
+    CheckContainer(container, absl::StrCat("spec.initContainers[", container.name(), "]"), isolated,
+                   &out);
   }
   for (const corev1::Container& container : spec.containers()) {
-    CheckContainer(container, absl::StrCat("spec.containers[", container.name(), "]"), &out);
+    CheckContainer(container, absl::StrCat("spec.containers[", container.name(), "]"), isolated,
+                   &out);
   }
   return out;
 }

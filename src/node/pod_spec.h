@@ -17,7 +17,7 @@ namespace skiff::node {
 std::vector<std::string> ReferencesOf(const corev1::PodSpec& spec);
 
 // Fields of the pod that this node passes over, each as a sentence for people.
-std::vector<std::string> UnsupportedFields(const corev1::Pod& pod);
+std::vector<std::string> UnsupportedFields(const corev1::Pod& pod, bool on_host = false);
 
 // What a container may take.
 runtime::Resources ResourcesOf(const corev1::Container& container, const corev1::Pod& pod);

@@ -23,6 +23,7 @@ class StorageFetch : public std::enable_shared_from_this<StorageFetch> {
   void Start() {
     for (const corev1::Volume& volume : pod().spec().volumes()) {
       if (StorageReference(volume) != request_.reference) continue;
+      if (volume.volume_source().has_csi()) break;
       if (volume.volume_source().has_nfs()) return GetServer(volume.volume_source().nfs());
       return Get<corev1::PersistentVolumeClaim>("claim", pod().metadata().namespace_(),
                                                 api::ClaimNameOf(pod(), volume),
@@ -93,7 +94,8 @@ class StorageFetch : public std::enable_shared_from_this<StorageFetch> {
 
 bool IsStorageVolume(const corev1::Volume& volume) {
   const corev1::VolumeSource& source = volume.volume_source();
-  return source.has_persistent_volume_claim() || source.has_ephemeral() || source.has_nfs();
+  return source.has_persistent_volume_claim() || source.has_ephemeral() || source.has_nfs() ||
+         source.has_csi();
 }
 
 bool HasStorageVolumes(const corev1::PodSpec& spec) {

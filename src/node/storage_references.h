@@ -13,7 +13,7 @@
 
 namespace skiff::node {
 
-// Returns whether the volume's data outlives the pod's directory: a claim or an NFS export.
+// Returns whether the volume's data is outside the pod's directory: a claim, NFS or inline CSI.
 bool IsStorageVolume(const corev1::Volume& volume);
 bool HasStorageVolumes(const corev1::PodSpec& spec);
 

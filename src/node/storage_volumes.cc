@@ -12,9 +12,10 @@
 #include "api/storage.h"
 #include "base/status.h"
 #include "base/sync_directory.h"
+#include "node/block_devices.h"
 #include "node/mounts.h"
 #include "node/nfs_mount.h"
-#include "node/storage_references.h"
+#include "node/sized_volume.h"
 #include "node/volumes.h"
 #include "runtime/file_tree.h"
 
@@ -128,6 +129,23 @@ absl::Status ApplyFsGroup(const corev1::Pod& pod, const corev1::Volume& volume,
   return made.valid() ? absl::OkStatus() : ErrnoStatus(errno, marker);
 }
 
+absl::StatusOr<std::string> UseCsiVolume(const corev1::Pod& pod, const corev1::Volume& volume,
+                                         const PodPlaces& places) {
+  const auto found = places.csi_volumes.find(volume.name());
+  if (found == places.csi_volumes.end()) {
+    return absl::FailedPreconditionError(
+        "no CSI driver has published it: an inline volume and a PersistentVolume of one pod need "
+        "different names");
+  }
+  const PublishedVolume& published = found->second;
+  if (published.needs_fs_group && !IsBlockDeviceOf(pod.spec(), volume.name())) {
+    SKIFF_RETURN_IF_ERROR(ApplyFsGroup(pod, volume, published.path, places));
+  }
+  return published.path;
+}
+
+}  // namespace
+
 absl::Status CheckClaimIsUsable(const corev1::Pod& pod, const corev1::Volume& volume,
                                 const StorageObjects& objects) {
   const auto fail = [&](absl::string_view why) {
@@ -144,8 +162,10 @@ absl::Status CheckClaimIsUsable(const corev1::Pod& pod, const corev1::Volume& vo
   if (bound.spec().claim_ref().uid() != claim.metadata().uid()) {
     return fail("names a volume that is bound to another claim");
   }
-  if (bound.spec().volume_mode() == "Block") {
-    return fail("has volumeMode Block, but is used in volumeMounts");
+  const bool block = bound.spec().volume_mode() == "Block";
+  if (block != IsBlockDeviceOf(pod.spec(), volume.name())) {
+    return fail(block ? "has volumeMode Block, but is used in volumeMounts"
+                      : "has volumeMode Filesystem, but is used in volumeDevices");
   }
   if (objects.node != nullptr &&
       !api::VolumeAllowsNode(bound, {objects.node->meta().name(), objects.node->meta().labels()})) {
@@ -154,16 +174,15 @@ absl::Status CheckClaimIsUsable(const corev1::Pod& pod, const corev1::Volume& vo
   return absl::OkStatus();
 }
 
-}  // namespace
-
 absl::StatusOr<std::string> SetUpStorageVolume(const corev1::Pod& pod, const corev1::Volume& volume,
                                                const PodPlaces& places,
                                                const References& references) {
   const StorageObjects objects = StorageObjectsOf(references, volume);
-  const bool is_claim = !volume.volume_source().has_nfs();
+  const bool is_claim = !api::ClaimNameOf(pod, volume).empty();
   if (is_claim) SKIFF_RETURN_IF_ERROR(CheckClaimIsUsable(pod, volume, objects));
   std::string dir = absl::StrCat(places.volumes_dir, "/", volume.name());
   if (places.volumes_dir.empty()) return dir;
+  if (volume.volume_source().has_csi()) return UseCsiVolume(pod, volume, places);
   if (!is_claim) return SetUpNfs(volume.volume_source().nfs(), objects, dir);
   const auto& bound = objects.volume->As<corev1::PersistentVolume>();
   const corev1::PersistentVolumeSource& source = bound.spec().persistent_volume_source();
@@ -172,16 +191,24 @@ absl::StatusOr<std::string> SetUpStorageVolume(const corev1::Pod& pod, const cor
   if (source.has_host_path()) return SetUpHostPath(source.host_path(), places);
   if (source.has_local()) {
     dir = source.local().path();
+    if (bound.spec().volume_mode() == "Block") return dir;
     SKIFF_RETURN_IF_ERROR(Annotate(CheckDirectoryResponds(dir), "local volume"));
   } else if (const auto local = api::LocalPathOf(bound)) {
     // A volume that an older release provisioned gets its annotation only after the upgrade.
     const bool used = bound.metadata().annotations().contains(api::kLocalPathUsedAnnotation) ||
                       api::HasMountedVolume(pod, volume);
-    SKIFF_ASSIGN_OR_RETURN(dir, SetUpLocalPath(*local, used, places));
+    SKIFF_ASSIGN_OR_RETURN(std::string place, SetUpLocalPath(*local, used, places));
+    if (local->enforces_size) {
+      SKIFF_ASSIGN_OR_RETURN(place,
+                             MountSizedVolume(place, api::StorageCapacity(bound).Value(), dir));
+    }
+    dir = std::move(place);
+  } else if (source.has_csi()) {
+    return UseCsiVolume(pod, volume, places);
   } else {
     return absl::InvalidArgumentError(absl::StrCat(
         "this node does not support the source of persistentvolume \"", bound.metadata().name(),
-        "\": use hostPath, local, nfs or a StorageClass of ", api::kLocalPathDriver));
+        "\": use csi, hostPath, local, nfs or a StorageClass of ", api::kLocalPathDriver));
   }
   SKIFF_RETURN_IF_ERROR(ApplyFsGroup(pod, volume, dir, places));
   return dir;

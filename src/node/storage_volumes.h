@@ -1,6 +1,6 @@
-// Sets up a pod's claim, ephemeral and nfs volumes. The runtime mounts the directory of a
-// local-path, local or hostPath volume straight into the container, so only NFS needs a mount on
-// the host.
+// Sets up a pod's claim, ephemeral, csi and nfs volumes. The runtime mounts the directory of a
+// local-path, local or hostPath volume straight into the container. NFS and an enforced size need a
+// mount on the host, and CSI volumes have been published before (csi/csi_volumes.h).
 //
 // Threads: any but an event loop or a shared pool, one call at a time for a pod; blocks.
 #pragma once
@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "node/pod_fields.h"
+#include "node/storage_references.h"
 
 namespace skiff::node {
 
@@ -17,6 +18,10 @@ namespace skiff::node {
 absl::StatusOr<std::string> SetUpStorageVolume(const corev1::Pod& pod, const corev1::Volume& volume,
                                                const PodPlaces& places,
                                                const References& references);
+
+// Checks that the claim of a volume is bound, and that the pod may use it as it does on this node.
+absl::Status CheckClaimIsUsable(const corev1::Pod& pod, const corev1::Volume& volume,
+                                const StorageObjects& objects);
 
 // Returns the directory of a node's local-path volumes.
 std::string LocalPathDir(const std::string& state_dir);

@@ -299,7 +299,7 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
   if (!files) {
     return absl::InvalidArgumentError(
         "this node does not support its source: use emptyDir, hostPath, configMap, secret, "
-        "downwardAPI, projected, image, persistentVolumeClaim, ephemeral or nfs");
+        "downwardAPI, projected, image, persistentVolumeClaim, ephemeral, csi or nfs");
   }
   SKIFF_RETURN_IF_ERROR(
       runtime::AsFileOwner([&] { return PublishFiles(dir, *files, GroupOf(in.pod)); }));
@@ -337,20 +337,6 @@ absl::StatusOr<UniqueFd> OpenSubPath(const std::string& volume, const std::strin
   return at;
 }
 
-// Those that a container has: nobody waits for the others.
-std::set<std::string> MountedVolumes(const corev1::PodSpec& spec) {
-  std::set<std::string> out;
-  const auto visit = [&out](const auto& container) {
-    for (const corev1::VolumeMount& mount : container.volume_mounts()) out.insert(mount.name());
-  };
-  for (const corev1::Container& container : spec.init_containers()) visit(container);
-  for (const corev1::Container& container : spec.containers()) visit(container);
-  for (const corev1::EphemeralContainer& added : spec.ephemeral_containers()) {
-    visit(added.ephemeral_container_common());
-  }
-  return out;
-}
-
 absl::Status MountFailure(const corev1::Volume& volume, const absl::Status& why) {
   absl::Status out = absl::InvalidArgumentError(absl::StrCat(
       "MountVolume.SetUp failed for volume \"", volume.name(), "\" : ", why.message()));
@@ -372,7 +358,7 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
   if (needs_dir && !places.volumes_dir.empty()) {
     SKIFF_RETURN_IF_ERROR(MakeVolumesDir(places.volumes_dir));
   }
-  const std::set<std::string> mounted = MountedVolumes(pod.spec());
+  const std::set<std::string> mounted = UsedVolumes(pod.spec());
   for (const corev1::Volume& volume : pod.spec().volumes()) {
     if (!mounted.contains(volume.name())) continue;
     auto made = MakeVolume({pod, places, references}, volume);
@@ -434,6 +420,20 @@ absl::StatusOr<std::string> SetUpHostPath(const corev1::HostPathVolumeSource& so
     }
   }
   return path;
+}
+
+std::set<std::string> UsedVolumes(const corev1::PodSpec& spec) {
+  std::set<std::string> out;
+  const auto visit = [&out](const auto& container) {
+    for (const corev1::VolumeMount& mount : container.volume_mounts()) out.insert(mount.name());
+    for (const corev1::VolumeDevice& device : container.volume_devices()) out.insert(device.name());
+  };
+  for (const corev1::Container& container : spec.init_containers()) visit(container);
+  for (const corev1::Container& container : spec.containers()) visit(container);
+  for (const corev1::EphemeralContainer& added : spec.ephemeral_containers()) {
+    visit(added.ephemeral_container_common());
+  }
+  return out;
 }
 
 absl::Status MakeVolumesDir(const std::string& dir) { return MakeDir(dir, 0700); }

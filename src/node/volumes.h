@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,9 @@ namespace skiff::node {
 absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod& pod,
                                                                const PodPlaces& places,
                                                                const References& references);
+
+// Returns the names of the volumes that a container has. The pod waits for no others.
+std::set<std::string> UsedVolumes(const corev1::PodSpec& spec);
 
 // Creates the directory of a pod's volumes and records. It is private, because it holds Secrets.
 absl::Status MakeVolumesDir(const std::string& dir);

@@ -205,7 +205,7 @@ TEST_CASE("WhatCannotBeMadeSaysWhatCan") {
   CHECK(git.Make().message() ==
         Failure("this node does not support its source: use emptyDir, "
                 "hostPath, configMap, secret, downwardAPI, projected, image, "
-                "persistentVolumeClaim, ephemeral or nfs"));
+                "persistentVolumeClaim, ephemeral, csi or nfs"));
   Table huge(R"({"name":"v","emptyDir":{"medium":"HugePages"}})");
   CHECK_FALSE(huge.Make().ok());
 }

@@ -165,6 +165,8 @@ void PluginRegistry::Offer(const SocketPtr& socket, const std::string& type,
   const absl::StatusOr<std::string> endpoint =
       plugin.endpoint.empty() ? path : node_.options.host_paths->Resolve(plugin.endpoint);
   if (!endpoint.ok()) return Notify(socket, endpoint.status());
+  plugin.endpoint_is_mapped = IsPathWithin(NormalizedPath(plugin.endpoint), kKubeletDir) &&
+                              !IsPathWithin(*endpoint, kKubeletDir);
   plugin.endpoint = *endpoint;
   socket->plugin = {type, plugin.name};
   const std::string previous = std::exchange(newest_[socket->plugin], path);

@@ -27,6 +27,7 @@ struct RegisteredPlugin {
   std::string name;
   std::string endpoint;  // The real path of the socket that serves the plugin's API.
   std::vector<std::string> versions;
+  bool endpoint_is_mapped = false;  // The plugin named a standard path for a private one.
 };
 
 class PluginHandler {

@@ -13,13 +13,11 @@
 #include <map>
 #include <memory>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/socket_pair.h"
 #include "base/status.h"
-#include "base/unique_fd.h"
 #include "base/user_namespace.h"
 #include "runtime/linux/head_process.h"
 
@@ -103,7 +101,8 @@ absl::StatusOr<UniqueFd> CreateDiskImage(const std::string& dir, int64_t bytes) 
   return image;
 }
 
-// The kernel detaches the image once the returned device is closed and not mounted.
+}  // namespace
+
 absl::StatusOr<UniqueFd> AttachLoopDevice(const UniqueFd& image, std::string* path) {
   const UniqueFd control(open(kLoopControl, O_RDWR | O_CLOEXEC));
   if (!control.valid()) return ErrnoStatus(errno, kLoopControl);
@@ -122,8 +121,6 @@ absl::StatusOr<UniqueFd> AttachLoopDevice(const UniqueFd& image, std::string* pa
   }
   return ErrnoStatus(EBUSY, "find a free loop device");
 }
-
-}  // namespace
 
 std::optional<MissingFeature> MissingBoundedDisks() {
   if (Rootless()) {

@@ -8,13 +8,18 @@
 #include <optional>
 #include <string>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/missing_feature.h"
+#include "base/unique_fd.h"
 
 namespace skiff::runtime {
 
 // Returns what this host lacks for MountBoundedDisk, if anything.
 std::optional<MissingFeature> MissingBoundedDisks();
+
+// Attaches a free loop device with blocks of 4096 bytes to the image, and stores its path. The
+// kernel detaches the image once the returned device is closed and not mounted.
+absl::StatusOr<UniqueFd> AttachLoopDevice(const UniqueFd& image, std::string* path);
 
 // Mounts an empty file system on the existing directory. It takes at most `bytes`, but at least
 // 1 MiB, of the file system of that directory. The first call for each size runs mke2fs.
