@@ -202,6 +202,21 @@ class Containers(Case):
                                "cat /disk/log", mounts, volumes=volumes, securityContext=user)
             self.assertEqual(said.split(), expected.split())
 
+    def test_enforced_claim_is_refused(self):
+        cluster = self.open()
+        cluster.apply("""
+            {apiVersion: v1, kind: List, items: [
+             {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: sized},
+              provisioner: local-path.skiff.dev, parameters: {enforceSize: "true"}},
+             {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: disk}, spec: {
+               storageClassName: sized, accessModes: [ReadWriteOnce],
+               resources: {requests: {storage: 1Mi}}}}]}""")
+        cluster.create(pod("db", "true", {"volumeMounts": [{"name": "disk", "mountPath": "/disk"}]},
+                           volumes=[{"name": "disk",
+                                     "persistentVolumeClaim": {"claimName": "disk"}}]))
+        [event] = eventually(lambda: cluster.list("events", fields="reason=FailedMount"))
+        self.assertRegex(event["message"], "cannot enforce the volume's size.*run Skiff as root")
+
     def test_tmpfs_options(self):
         cluster = self.open()
         script = ("for d in /a /b; do cat /bin/busybox >$d/busybox; chmod +x $d/busybox; "
