@@ -8,15 +8,16 @@
 namespace skiff::apiserver {
 namespace {
 
-// How long tasks run before the loop polls again.
-constexpr absl::Duration kSchedulerSlice = absl::Milliseconds(4);
+// How long tasks run before the loop polls again. A GET waits for several slices.
+constexpr absl::Duration kSchedulerSlice = absl::Milliseconds(1);
 // A request also costs parsing, authentication and a write, none of which is a task.
 constexpr absl::Duration kMinimumTaskCost = absl::Microseconds(20);
 // The time to compress, encrypt and write a large response.
 constexpr absl::Duration kCostPerResponseByte = absl::Nanoseconds(4);
 constexpr size_t kLargeResponseBytes = 32 << 10;
-// After a task that overran the slice, its client pauses for this fraction of the task's time.
-// That lets another client receive its response and send the next request.
+// After a long task, its client pauses for a fraction of the task's time. That lets another client
+// receive its response and send the next request.
+constexpr absl::Duration kLongClientTask = absl::Milliseconds(4);
 constexpr int kPauseDivisor = 4;
 // Timers have a resolution of one millisecond, so shorter pauses add up first.
 constexpr absl::Duration kMinimumClientPause = absl::Milliseconds(2);
@@ -85,7 +86,7 @@ void FairScheduler::RunTask(Client* client, absl::Duration* now, absl::Duration*
   const absl::Duration cost = std::max(*now - began, kMinimumTaskCost);
   *spent += cost;
   client->used += cost;
-  if (cost > kSchedulerSlice) {
+  if (cost > kLongClientTask) {
     client->not_before = std::max(client->not_before, *now) + cost / kPauseDivisor;
   }
   if (client->offloaded > 0) {
