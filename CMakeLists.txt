@@ -45,7 +45,8 @@ if(CCACHE)
 endif()
 find_program(MOLD mold)
 if(MOLD AND NOT CMAKE_CROSSCOMPILING)  # A cross compiler looks for the linker under another name.
-  add_link_options(-fuse-ld=mold)
+  # As other linkers do by default, keep start-up and cold code apart, so that less is resident.
+  add_link_options(-fuse-ld=mold LINKER:-z,keep-text-section-prefix)
 endif()
 if(SKIFF_SANITIZE)
   add_compile_options(-fsanitize=${SKIFF_SANITIZE} -fno-omit-frame-pointer -g1)

@@ -14,6 +14,7 @@
 #include "cli/node.h"
 #include "cli/recovery.h"
 #include "cli/reference.h"
+#include "cli/relocation_tables.h"
 #include "cli/run_pod.h"
 #include "cli/test_commands.h"
 
@@ -608,6 +609,7 @@ int Parse(CLI::App& app, Arguments& args, std::vector<std::string> words) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  skiff::cli::ReleaseRelocationTables();
   if (const auto status = skiff::cli::RunEnvtestStandIn({argv, argv + argc})) return *status;
   CLI::App app{"Skiff: Kubernetes as a library, and this program around it.", "skiff"};
   app.require_subcommand(1);
