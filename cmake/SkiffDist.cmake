@@ -6,7 +6,8 @@ set(make_dist /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tools/dist/make_dist.py ${
 add_custom_target(dist COMMAND ${make_dist} USES_TERMINAL VERBATIM)
 add_dependencies(dist skiff libskiff libskiff_static)
 
-add_custom_target(release COMMAND ${make_dist} --machine aarch64 USES_TERMINAL VERBATIM)
+add_custom_target(release COMMAND ${make_dist} --machine aarch64 --require-sources
+  USES_TERMINAL VERBATIM)
 add_dependencies(release dist)
 
 set(dist_tests ${CMAKE_SOURCE_DIR}/tests/dist)

@@ -109,7 +109,7 @@ class ProgramTest(PackageTest):
 
     def test_the_relink_kit_has_the_lgpl_sources(self):
         listed = run("tar", "-tf", package("*-relink.tar.zst"))
-        for source in ("glibc", "libnl3", "libseccomp", "nettle"):
+        for source in ("glibc", "libnl3", "libseccomp", "libxcrypt"):
             with self.subTest(source):
                 if f"sources/{source}.MISSING" in listed:
                     self.skipTest(f"the mirror lacks the source of {source}: DO NOT DISTRIBUTE")

@@ -30,7 +30,9 @@ RECIPES = {
         "-DHTTP_ONLY=ON -DBUILD_CURL_EXE=OFF -DBUILD_TESTING=OFF -DENABLE_MANUAL=OFF "
         "-DCURL_USE_OPENSSL=ON -DUSE_NGHTTP2=ON -DCURL_USE_LIBSSH2=OFF -DCURL_USE_LIBPSL=OFF "
         "-DUSE_LIBIDN2=OFF -DCURL_DISABLE_NTLM=ON -DCURL_DISABLE_COOKIES=ON -DCURL_DISABLE_DOH=ON "
-        "-DCURL_CA_BUNDLE=none -DCURL_CA_PATH=/etc/ssl/certs"),
+        "-DCURL_CA_BUNDLE=none -DCURL_CA_PATH=/etc/ssl/certs "
+        # A cross build cannot probe this, and select() fails on descriptors above 1023.
+        "-DHAVE_POLL_FINE=1"),
     "fmt": cmake_recipe("fmt", "-DFMT_TEST=OFF -DFMT_DOC=OFF"),
     "isal": 'make -f Makefile.unx -j"$(nproc)" lib units="igzip crc" lib_name=libisal.a DEBUG= '
             'host_cpu="$MACHINE" CC="$CC" AR="$AR"',

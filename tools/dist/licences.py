@@ -15,7 +15,7 @@ from target import Target
 PERMISSIVE = {"bzip2", "curl", "fmtlib", "google-perftools", "libuv1", "libzstd", "lz4", "nghttp2",
               "openssl", "protobuf", "re2", "rocksdb", "xz-utils"}
 # The relink kit carries the source code of these.
-LGPL = {"glibc", "libnl3", "libseccomp", "libxcrypt", "nettle"}
+LGPL = {"glibc", "libnl3", "libseccomp", "libxcrypt"}
 # The GCC Runtime Library Exception puts no condition on a program that links the C++ library.
 WITH_EXCEPTION = {"gcc-12"}
 # Code from the packages of these files is compiled into Skiff's objects.
@@ -29,9 +29,9 @@ under the one that is not the GPL. The GNU C++ library is used under the GCC Run
 Exception.
 
 The GNU C Library (in the pod shim), libnl, libseccomp and libxcrypt are covered by the GNU Lesser
-General Public License, version 2.1, and Nettle by its version 3. You may modify them, link Skiff
-again, and reverse engineer it to debug such changes. Their source code, Skiff's object files and
-the link script are in {kit}.
+General Public License, version 2.1. You may modify them, link Skiff again, and reverse engineer it
+to debug such changes. Their source code, Skiff's object files and the link script are in
+{kit}.
 Whoever distributes the program or the library must offer that file with it.
 
 """

@@ -176,6 +176,14 @@ def make_packages(build: Path, version: str, scratch: Path, machine: str) -> lis
     return Packager(objects, target, version, scratch, build / "skiff").make_all(output)
 
 
+def require_sources(output: Path) -> None:
+    missing = [name for kit in sorted(output.rglob("*-relink.tar.zst"))
+               for name in run("tar", "--list", "--file", kit).splitlines()
+               if name.endswith(".MISSING")]
+    if missing:
+        raise DistError(f"do not distribute these files; see {', '.join(missing)}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="the build directory")
@@ -184,6 +192,8 @@ def main() -> None:
                         help="make only the .deb, with fast compression, for tests")
     parser.add_argument("--machine", choices=DEBIAN_ARCHITECTURES, default=Target().machine,
                         help="the architecture; another than this machine's is compiled first")
+    parser.add_argument("--require-sources", action="store_true",
+                        help="fail at the end if a relink kit lacks a source package")
     arguments = parser.parse_args()
     try:
         with tempfile.TemporaryDirectory(prefix="skiff-dist-") as scratch:
@@ -191,6 +201,8 @@ def main() -> None:
             for file in (make_only_deb(*inputs, arguments.only_deb) if arguments.only_deb
                          else make_packages(*inputs, arguments.machine)):
                 print(f"{file.stat().st_size / 1e6:7.1f} MB  {file}")
+        if arguments.require_sources:
+            require_sources(arguments.build / "dist")
     except DistError as error:
         sys.exit(f"dist: {error}")
 

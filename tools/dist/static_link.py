@@ -32,12 +32,12 @@ OUTPUTS = ("skiff", "libskiff.so")
 SCRIPT = """#!/bin/sh
 # Links ./skiff and ./libskiff.so. To use a modified library, replace its archive in lib/ with one
 # that is compiled with -fPIC, and run this again. The pod shim, which both embed, is linked with
-# the compiler's static C library.
+# the compiler's static C library, or with the one in the directory that SHIM_LIBC names.
 #
 # The results need the compiler's glibc, or the older one in the directory that SYSROOT names.
 set -eu
 cd "$(dirname "$0")"
-{cc} {shim} -o skiff-head
+{cc} ${{SHIM_LIBC:+-B "$SHIM_LIBC" -L "$SHIM_LIBC"}} {shim} -o skiff-head
 {cc} -c shim/head_bytes.S -o head_bytes.o
 {cc} -c -O2 -fPIC glibc_compat.c libc_data.c
 set -- libc_data.o -static-libstdc++ -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro -Wl,-z,now -s
@@ -84,7 +84,8 @@ def find_libraries(shared: list[Path], target: Target, sources: SourcePackages) 
     for file in queue:
         match = SHARED.fullmatch(file.name)
         name = re.sub("^absl_.*", "absl", match[1]) if match else ""
-        if not name or name in found:
+        # Only formats of libarchive that Skiff does not link use Nettle.
+        if name in ("", "nettle") or name in found:
             continue
         archives = [path for path in (file.with_name(f"lib{name}{suffix}")
                                       for suffix in (".a", "_a.a")) if path.exists()]
@@ -177,7 +178,8 @@ def link(build: Path, kit: Path, target: Target, sources: SourcePackages) -> lis
               if SHARED.fullmatch(Path(word).name) and not RUNTIME.fullmatch(Path(word).name)]
     libraries = find_libraries(shared, target, sources)
     script = Kit(build, kit, target).write(libraries)
-    run("sh", script, SYSROOT=str(old_glibc.sysroot(target.machine)))
+    run("sh", script, SYSROOT=str(old_glibc.sysroot(target.machine)),
+        SHIM_LIBC=str(target.root / "usr/lib" / target.triplet))
     for output in OUTPUTS:
         old_glibc.check(kit / output)
     link_map = kit / "skiff.map"
