@@ -26,7 +26,7 @@ for target in "$@"; do
 done
 
 install_with_apt() {
-  test_lists="tools/packages/tests.txt"
+  test_lists="tools/packages/tests.txt tools/packages/tests-debian${system#debian }.txt"
   for_architecture="tools/packages/tests-$(dpkg --print-architecture).txt"
   [ ! -f "$for_architecture" ] || test_lists="$test_lists $for_architecture"
   files=$(printf 'tools/packages/%s.txt ' $lists)

@@ -62,10 +62,11 @@ class WheelTest(unittest.TestCase):
 
     def test_licences_are_included(self):
         licences = next(self.site.glob("skiff_k8s-*.dist-info/licenses"))
-        for name in ("LICENSE", "libssl3.copyright", "zlib1g.copyright", "libcli11-dev.copyright",
+        libssl = "libssl3t64" if (licences / "libssl3t64.copyright").exists() else "libssl3"
+        for name in ("LICENSE", f"{libssl}.copyright", "zlib1g.copyright", "libcli11-dev.copyright",
                      "common-licenses/Apache-2.0"):
             self.assertGreater((licences / name).stat().st_size, 500)
-        self.assertIn("libssl3: openssl=", (licences / "SOURCES.txt").read_text())
+        self.assertIn(f"{libssl}: openssl=", (licences / "SOURCES.txt").read_text())
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_the_example_back_end_runs(self):
