@@ -84,6 +84,8 @@ def unpack(packages: list[Path], root: Path) -> None:
         if (destination := link.readlink()).is_absolute():
             link.unlink()
             link.symlink_to(os.path.relpath(root / destination.relative_to("/"), link.parent))
+    for file in root.glob("usr/lib/*/cmake/Snappy/*.cmake"):  # They have absolute paths.
+        file.write_text(file.read_text().replace('"/usr', '"${CMAKE_SYSROOT}/usr'))
 
 
 def cross_target(machine: str, scratch: Path) -> Target:
