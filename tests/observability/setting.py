@@ -74,7 +74,8 @@ def run(api, pod):
 
 def samples(text, name, **labels):
     """The values of a series in the Prometheus text format that have these labels."""
-    return [float(value) for own, value in re.findall(rf"^{name}(\{{.*\}})? (\S+)", text, re.M)
+    lines = re.findall(rf"^{name}(\{{.*\}})? (\S+)", text, re.MULTILINE)
+    return [float(value) for own, value in lines
             if labels.items() <= dict(re.findall(r'(\w+)="([^"]*)"', own)).items()]
 
 
