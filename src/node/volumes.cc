@@ -567,8 +567,10 @@ absl::Status RemoveStaging(const std::string& volumes_dir) {
   if (Rootless()) return runtime::RemoveTree(dir);
   for (const std::string& name : ListDirectory(dir)) {
     const std::string path = absl::StrCat(dir, "/", name);
+    // Otherwise the unmount would propagate to the mounts below a shared source.
     // Not a mount any more: EINVAL.
-    while (umount2(path.c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) == 0) {
+    while (mount(nullptr, path.c_str(), nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
+           umount2(path.c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) == 0) {
     }
     if (errno != EINVAL) {
       return ErrnoStatus(errno, absl::StrCat("unmount ", path));

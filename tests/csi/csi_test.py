@@ -3,6 +3,7 @@
 import contextlib
 import json
 import signal
+import subprocess
 
 from deployment import CSI_DRIVER, NAME, STORAGE, Backend, attacher
 from storage_case import CLAIMS, NODE, VOLUMES, StorageCase, claim, consumer, main
@@ -222,6 +223,18 @@ class CsiTest(StorageCase):
         self.await_phase("after", "Running")
         self.assertEqual(self.attached_nodes("single"), [NODE])
         self.delete("after")
+
+    def test_a_sub_path_leaves_the_mounts_below_a_shared_source(self):
+        shared = self.directory / "shared"
+        for path in shared, shared / "part/inner":
+            path.mkdir(parents=True)
+            subprocess.run(["mount", "-t", "tmpfs", "--make-shared", "test", path], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", shared], check=True)
+        (shared / "part/inner/file").write_text("kept")
+        pod = consumer("part", {"hostPath": {"path": str(shared)}}, "cat /data/inner/file")
+        pod["spec"]["containers"][0]["volumeMounts"][0]["subPath"] = "part"
+        self.assertEqual(self.output(pod), "kept")
+        self.assertTrue((shared / "part/inner").is_mount())
 
     def test_bidirectional_mount_reaches_a_container_that_started_before(self):
         pod = image.pod("fuse", containers=("reader", "mounter"),
