@@ -4,6 +4,7 @@
 #include <linux/loop.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -19,8 +20,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/list_directory.h"
-#include "base/mutex.h"
-#include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/sync_directory.h"
 #include "base/unique_fd.h"
@@ -33,15 +32,33 @@ namespace {
 
 constexpr char kVolumeImage[] = "disk.img";
 constexpr char kNewVolumeImage[] = "disk.img.new";
+constexpr char kResizeMarker[] = "disk.img.resizing";
+constexpr off_t kShownToolOutput = 600;
 constexpr int64_t kVolumeBlockBytes = 4096;
 constexpr int64_t kVolumeMebibyte = 1 << 20;
 constexpr int64_t kMostSpareBytes = 1 << 30;
 constexpr unsigned long kExt4ResizeIoctl = _IOW('f', 16, uint64_t);  // EXT4_IOC_RESIZE_FS
 
-Mutex* SizedVolumesMutex() {
-  static Mutex* const mutex = new Mutex;
-  return mutex;
-}
+// Serializes the work on one volume.
+class VolumeDirectoryLock {
+ public:
+  explicit VolumeDirectoryLock(const std::string& dir)
+      : directory_(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
+    while (!directory_.valid() || flock(directory_.get(), LOCK_EX) != 0) {
+      if (errno == EINTR && directory_.valid()) continue;
+      status_ = ErrnoStatus(errno, "lock " + dir);
+      break;
+    }
+  }
+  // A forked child may still have the descriptor.
+  ~VolumeDirectoryLock() { flock(directory_.get(), LOCK_UN); }
+
+  const absl::Status& status() const { return status_; }
+
+ private:
+  UniqueFd directory_;
+  absl::Status status_;
+};
 
 int64_t VolumeImageBytes(int64_t requested) {
   return std::max(requested, kVolumeMebibyte) / kVolumeBlockBytes * kVolumeBlockBytes;
@@ -55,15 +72,27 @@ absl::Status RunOnImage(std::vector<std::string> words, const UniqueFd& image, i
   if (!program.valid()) {
     return absl::FailedPreconditionError("the host has no " + name + ": install e2fsprogs");
   }
-  UniqueFd ours;
-  UniqueFd theirs;
-  SKIFF_RETURN_IF_ERROR(MakeSocketPair(&ours, &theirs));
+  const UniqueFd output(memfd_create("output", MFD_CLOEXEC));
+  if (!output.valid()) return ErrnoStatus(errno, "run " + name);
   words.emplace_back("/proc/self/fd/0");
-  SKIFF_ASSIGN_OR_RETURN(const int code, runtime::RunHead(program, words, theirs, image.get()));
+  SKIFF_ASSIGN_OR_RETURN(const int code, runtime::RunHead(program, words, output, image.get()));
   if (code >= 0 && code <= worst_code) return absl::OkStatus();
-  theirs.Reset();
-  return absl::InternalError(
-      absl::StrCat(name, " failed: ", absl::StripAsciiWhitespace(runtime::Hear(ours).text)));
+  std::string tail(kShownToolOutput, '\0');
+  const off_t begin = std::max<off_t>(lseek(output.get(), 0, SEEK_END) - kShownToolOutput, 0);
+  tail.resize(std::max<ssize_t>(pread(output.get(), tail.data(), tail.size(), begin), 0));
+  return absl::InternalError(absl::StrCat(name, " failed: ", absl::StripAsciiWhitespace(tail)));
+}
+
+// An interrupted resize2fs can leave the file system damaged, so it must pass a check first.
+absl::Status CheckInterruptedResize(const std::string& dir, const UniqueFd& image) {
+  const std::string marker = absl::StrCat(dir, "/", kResizeMarker);
+  if (access(marker.c_str(), F_OK) != 0) return absl::OkStatus();
+  if (const absl::Status checked = RunOnImage({"e2fsck", "-fp"}, image, /*worst_code=*/1);
+      !checked.ok()) {
+    return absl::DataLossError(absl::StrCat("a resize was interrupted; repair ", dir, "/",
+                                            kVolumeImage, " with e2fsck -f: ", checked.message()));
+  }
+  return unlink(marker.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, marker);
 }
 
 // Extends the image and allocates all of it. A tenth of the disk, or 1 GiB if that is less, stays
@@ -161,7 +190,8 @@ absl::StatusOr<std::string> MountSizedVolume(const std::string& dir, int64_t byt
         absl::StrCat("this node cannot enforce the volume's size: ", missing->detail, "; ",
                      missing->remedy, ", or use a StorageClass without enforceSize"));
   }
-  const MutexLock lock(SizedVolumesMutex());
+  const VolumeDirectoryLock lock(dir);
+  SKIFF_RETURN_IF_ERROR(lock.status());
   if (!runtime::IsMountRoot(mount_point)) {
     const std::string file = absl::StrCat(dir, "/", kVolumeImage);
     if (access(file.c_str(), F_OK) != 0 && errno == ENOENT) {
@@ -172,9 +202,10 @@ absl::StatusOr<std::string> MountSizedVolume(const std::string& dir, int64_t byt
     // fstrim or a sparse copy may have left holes. The data must stay reachable on a full disk.
     ReserveImage(image, lseek(image.get(), 0, SEEK_END)).IgnoreError();
     std::string path;
-    SKIFF_ASSIGN_OR_RETURN(const UniqueFd device, LockUnusedImage(image)
-                                                      ? runtime::AttachLoopDevice(image, &path)
-                                                      : FindLoopDevice(image, &path));
+    const bool unused = LockUnusedImage(image);
+    if (unused) SKIFF_RETURN_IF_ERROR(CheckInterruptedResize(dir, image));
+    SKIFF_ASSIGN_OR_RETURN(const UniqueFd device, unused ? runtime::AttachLoopDevice(image, &path)
+                                                         : FindLoopDevice(image, &path));
     // Initializing the inode tables would punch holes into the image.
     if ((mkdir(mount_point.c_str(), 0700) != 0 && errno != EEXIST) ||
         mount(path.c_str(), mount_point.c_str(), "ext4", MS_NODEV, "noinit_itable") != 0) {
@@ -193,7 +224,9 @@ absl::StatusOr<std::string> MountSizedVolume(const std::string& dir, int64_t byt
 }
 
 absl::Status GrowSizedVolume(const std::string& dir, int64_t bytes) {
-  const MutexLock lock(SizedVolumesMutex());
+  const VolumeDirectoryLock lock(dir);
+  if (absl::IsNotFound(lock.status())) return absl::OkStatus();
+  SKIFF_RETURN_IF_ERROR(lock.status());
   const std::string file = absl::StrCat(dir, "/", kVolumeImage);
   const UniqueFd image(open(file.c_str(), O_RDWR | O_CLOEXEC));
   if (!image.valid()) return errno == ENOENT ? absl::OkStatus() : ErrnoStatus(errno, file);
@@ -201,7 +234,14 @@ absl::Status GrowSizedVolume(const std::string& dir, int64_t bytes) {
   SKIFF_RETURN_IF_ERROR(ReserveImage(image, bytes));
   if (!LockUnusedImage(image)) return GrowMountedImage(image, bytes);
   SKIFF_RETURN_IF_ERROR(RunOnImage({"e2fsck", "-fp"}, image, /*worst_code=*/1));
-  return RunOnImage({"resize2fs"}, image);
+  const std::string marker = absl::StrCat(dir, "/", kResizeMarker);
+  if (!UniqueFd(open(marker.c_str(), O_CREAT | O_CLOEXEC, 0600)).valid()) {
+    return ErrnoStatus(errno, marker);
+  }
+  SKIFF_RETURN_IF_ERROR(SyncDirectory(dir));
+  SKIFF_RETURN_IF_ERROR(RunOnImage({"resize2fs"}, image));
+  return fsync(image.get()) == 0 && unlink(marker.c_str()) == 0 ? absl::OkStatus()
+                                                                : ErrnoStatus(errno, file);
 }
 
 }  // namespace skiff::node

@@ -4,7 +4,7 @@
 // Every pod mounts the same loop device, which the kernel detaches after the last unmount. The
 // device holds a lock on the file (flock(2)), so that no second device is ever attached to it.
 //
-// Threads: any but an event loop; calls block on the disk and on each other.
+// Threads: any but an event loop; calls block on the disk, and on others for the same volume.
 #pragma once
 
 #include <cstdint>

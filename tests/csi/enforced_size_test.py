@@ -93,6 +93,21 @@ class EnforcedSizeTest(StorageCase):
         self.assertEqual(self.capacity("grown"), "64Mi")
         self.assertEqual(self.output(consumer("reader", "grown", "cat /data/file")), "kept\n")
 
+    def test_an_interrupted_resize_must_pass_a_check(self):
+        self.api.call("POST", CLAIMS, claim("torn", "sized", "16Mi"))
+        self.output(consumer("writer", "torn", "echo kept > /data/file"))
+        image = self.image_of("torn")
+        eventually(lambda: loop_devices_of(image), [])
+        marker, whole = image.with_name("disk.img.resizing"), image.read_bytes()
+        marker.touch()
+        image.write_bytes(bytes(len(whole)))
+        self.api.call("POST", PODS, consumer("torn", "torn", "cat /data/file"))
+        self.await_event("torn", "FailedMount", "a resize was interrupted", "e2fsck failed")
+        self.delete("torn")
+        image.write_bytes(whole)
+        self.assertEqual(self.output(consumer("reader", "torn", "cat /data/file")), "kept\n")
+        self.assertFalse(marker.exists())
+
     def test_claim_larger_than_the_disk_is_refused(self):
         self.api.call("POST", CLAIMS, claim("huge", "sized", "1Pi"))
         self.api.call("POST", PODS, consumer("huge", "huge"))
