@@ -228,6 +228,16 @@ class NodeRelations {
            IsVerbAmong(asked.verb, "get update patch delete");
   }
 
+  // A released volume still names its claim, whose name another claim may have taken.
+  bool IsBoundToItsClaim(const corev1::PersistentVolume& volume) const {
+    const auto& reference = volume.spec().claim_ref();
+    const api::ObjectPtr claim =
+        state_.Get(store::Key(api::ResourceOf<corev1::PersistentVolumeClaim>(),
+                              reference.namespace_(), reference.name()));
+    return claim != nullptr && claim->As<corev1::PersistentVolumeClaim>().spec().volume_name() ==
+                                   volume.metadata().name();
+  }
+
   // Only the Secrets that a CSI driver gets from the node; those of its controller stay hidden.
   bool UsesVolumeSecret(absl::string_view name_space, absl::string_view name) const {
     if (name.empty()) return false;
@@ -242,6 +252,7 @@ class NodeRelations {
                   found =
                       (named(csi.node_stage_secret_ref()) || named(csi.node_publish_secret_ref()) ||
                        named(csi.node_expand_secret_ref())) &&
+                      IsBoundToItsClaim(volume->As<corev1::PersistentVolume>()) &&
                       Uses(PodUsesClaim, spec.claim_ref().namespace_(), spec.claim_ref().name());
                   return !found;
                 });
