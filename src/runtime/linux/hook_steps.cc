@@ -66,6 +66,11 @@ absl::StatusOr<HookSteps> HookSteps::Prepare(const PodSpec& pod, const Container
     (hook.in_container ? steps.before_exec : of_host).Step(words);
   }
   if (of_host.bytes().empty()) return steps;
+  // The hooks run in the container's PID namespace, where another container could trace them.
+  if (pod.share_process_namespace) {
+    return absl::InvalidArgumentError(
+        "the container's devices have hooks, which do not work with shareProcessNamespace");
+  }
   steps.before_root.Step({"hook-keep-host"});
   steps.after_mounts.Step({"hook-enter-host", rootfs}).Step({"cd", rootfs});
   steps.after_mounts.Append(of_host.bytes()).Step({"pivot", rootfs});

@@ -82,7 +82,8 @@ static int await_hook(pid_t pid, long long timeout_millis) {
   struct pollfd exited = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
   int in_time = poll(&exited, 1, left > 0 ? (int)left : 0) == 1;
   close(exited.fd);
-  if (!in_time && kill(-pid, SIGKILL) != 0) kill(pid, SIGKILL);
+  /* Also after a success, so that no privileged child of the hook stays in the container. */
+  if (kill(-pid, SIGKILL) != 0 && !in_time) kill(pid, SIGKILL);
   int status = 0;
   return waitpid(pid, &status, 0) == pid && in_time ? status : -1;
 }
