@@ -33,7 +33,6 @@ struct PluginRegistry::Socket {
   GrpcClient client;
   std::string identity;  // Tells this file from a later one at the same path.
   PluginKey plugin;      // Empty until GetInfo has succeeded.
-  bool registered = false;
   absl::Duration delay = kFirstRegistrationRetry;
   Executor::TimerId retry = 0;
   std::string logged_error;
@@ -136,14 +135,14 @@ void PluginRegistry::Forget(const SocketPtr& socket) {
   handlers_.at(socket->plugin.first)->Deregister(socket->plugin.second);
   // After a failed rolling update, an older instance of the plugin is still there.
   for (const auto& [other_path, other] : sockets_) {
-    if (other->plugin == socket->plugin && other->registered) AskForInfo(other);
+    if (other->plugin == socket->plugin) AskForInfo(other);
   }
 }
 
 // The callbacks of a socket's client and its timer end with the socket, so they may lock `weak`
 // without a check.
 void PluginRegistry::AskForInfo(const SocketPtr& socket) {
-  socket->registered = false;
+  loop_->Cancel(socket->retry);
   socket->client.Call<registration::PluginInfo>(
       "/pluginregistration.Registration/GetInfo", registration::Empty(), kRegistrationTimeout,
       [this, weak = std::weak_ptr(socket)](const absl::StatusOr<registration::PluginInfo>& info) {
@@ -189,7 +188,6 @@ void PluginRegistry::Notify(const SocketPtr& socket, const absl::Status& result)
       [this, weak = std::weak_ptr(socket), result](const absl::StatusOr<registration::Empty>& ack) {
         const SocketPtr told = weak.lock();
         if (!result.ok() || !ack.ok()) return RetryLater(told, result.ok() ? ack.status() : result);
-        told->registered = true;
         node_.logger.Info("%s %s is registered", told->plugin.first, told->plugin.second);
       });
 }
@@ -201,6 +199,7 @@ void PluginRegistry::RetryLater(const SocketPtr& socket, const absl::Status& why
     node_.logger.Warning("cannot register the plugin at %s: %s", socket->client.socket_path(),
                          why.message());
   }
+  loop_->Cancel(socket->retry);
   socket->retry = loop_->PostAfter(
       socket->delay, [this, weak = std::weak_ptr(socket)] { AskForInfo(weak.lock()); });
   socket->delay = std::min(2 * socket->delay, kLongestRegistrationRetry);
