@@ -297,7 +297,8 @@ absl::Status LocalCluster::StartNodes(LocalNodesOptions nodes) {
         ImagesOfOtherMembers(&control_plane_->server(), identity_->name, authority_);
   }
   if (api_in_pods_ && control_plane_ != nullptr && virtual_time_ == nullptr) {
-    kubelet_ports_ = std::make_unique<KubeletPorts>(member_kubelet_.get(), nodes.reached_at,
+    SKIFF_ASSIGN_OR_RETURN(const ListenAddress api_address, ParseListen(options_.listen));
+    kubelet_ports_ = std::make_unique<KubeletPorts>(member_kubelet_.get(), api_address.host,
                                                     Logger(sink_, "node"));
     nodes.kubelet_port = [this](const auto& node) { return kubelet_ports_->Assign(node); };
   }

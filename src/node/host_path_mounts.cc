@@ -9,7 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/list_directory.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -44,9 +46,11 @@ void ShowHostLogsIn(const std::string& private_dir, runtime::Mount* mount,
     const std::string point = absl::StrCat(private_dir, "/", name);
     struct stat info {};
     if (name == "pods" || name == "containers" || stat(source.c_str(), &info) != 0) continue;
-    const bool made = S_ISDIR(info.st_mode)
-                          ? HasMountPoint(point.c_str(), /*create=*/true)
-                          : UniqueFd(open(point.c_str(), O_CREAT | O_CLOEXEC, 0644)).valid();
+    const bool made =
+        S_ISDIR(info.st_mode)
+            ? HasMountPoint(point.c_str(), /*create=*/true)
+            : UniqueFd(open(point.c_str(), O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644))
+                  .valid();
     if (made) added->push_back(MountBelow(*mount, source, name));
   }
 }
@@ -125,6 +129,21 @@ absl::Status AddHostPathMounts(const corev1::Container& container,
     if (!taken) spec->mounts.push_back(std::move(mount));
   }
   return absl::OkStatus();
+}
+
+std::pair<std::string, std::string> SkipOwnLogLink(const std::string& volume,
+                                                   const std::string& sub_path,
+                                                   const PodPlaces& places) {
+  const std::optional<std::string> dir =
+      places.host_paths == nullptr ? std::nullopt : places.host_paths->log_dir();
+  if (!dir || NormalizedPath(volume) != *dir + "/pods") return {volume, sub_path};
+  const std::pair<std::string, std::string> parts =
+      absl::StrSplit(sub_path, absl::MaxSplits('/', 1));
+  const std::string uid = std::filesystem::path(places.log_dir).filename();
+  if (!absl::EndsWith(parts.first, "_" + uid)) return {volume, sub_path};
+  std::error_code ignored;
+  std::filesystem::create_directories(places.log_dir, ignored);
+  return {places.log_dir, parts.second.empty() ? "." : parts.second};
 }
 
 }  // namespace skiff::node

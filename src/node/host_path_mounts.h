@@ -20,4 +20,11 @@ absl::Status AddHostPathMounts(const corev1::Container& container,
                                const std::map<std::string, std::string>& volumes,
                                const PodPlaces& places, runtime::ContainerSpec* spec);
 
+// A subPath may not follow a link out of its volume, and a pod's directory in /var/log/pods is such
+// a link. For the pod's own, returns the real directory and the rest of the path; otherwise the
+// volume and the subPath as they are.
+std::pair<std::string, std::string> SkipOwnLogLink(const std::string& volume,
+                                                   const std::string& sub_path,
+                                                   const PodPlaces& places);
+
 }  // namespace skiff::node

@@ -45,14 +45,9 @@ bool WantsPrivateHostPaths() {
   return value != nullptr && absl::string_view(value) == "private";
 }
 
-// Plugins create some directories themselves, so only what a kubelet writes counts.
-bool MachineHasKubelet() {
-  const std::string dir = kKubeletDir;
-  for (const char* name : {"/pki", "/config.yaml", "/cpu_manager_state"}) {
-    if (HostPathExists(dir + name)) return true;
-  }
-  return OwnerOfHostDir(dir).empty() && (HostPathExists(dir + "/device-plugins/kubelet.sock") ||
-                                         !ListDirectory(dir + "/pods").empty());
+// A kubelet that is installed after the claim takes the directory over.
+bool HoldsHostDir(const std::string& dir, const std::string& state_dir) {
+  return OwnerOfHostDir(dir) == state_dir && !MachineHasKubelet();
 }
 
 // Makes the node the owner of a standard directory. A node whose files are gone has lost its claim.
@@ -76,6 +71,16 @@ absl::Status ClaimHostDir(const std::string& dir, const std::string& state_dir) 
 }
 
 }  // namespace
+
+// Plugins create some directories themselves, so only what a kubelet writes counts.
+bool MachineHasKubelet() {
+  const std::string dir = kKubeletDir;
+  for (const char* name : {"/pki", "/config.yaml", "/cpu_manager_state"}) {
+    if (HostPathExists(dir + name)) return true;
+  }
+  return OwnerOfHostDir(dir).empty() && (HostPathExists(dir + "/device-plugins/kubelet.sock") ||
+                                         !ListDirectory(dir + "/pods").empty());
+}
 
 struct HostPaths::Layout {
   std::string standard;
@@ -111,7 +116,7 @@ absl::StatusOr<std::string> HostPaths::Use(const Layout& layout, Directory* dire
   {
     MutexLock lock(&mutex_);
     if (directory->path) return *directory->path;
-    if (OwnerOfHostDir(layout.claimed) == state_dir_) {
+    if (HoldsHostDir(layout.claimed, state_dir_)) {
       path = layout.standard;
     } else if (standard_ && !HostPathExists(path)) {
       const absl::Status claimed = ClaimHostDir(layout.claimed, state_dir_);
@@ -195,9 +200,14 @@ std::string NormalizedPath(const std::string& path) {
   return normal;
 }
 
-void ReleaseHostPaths(const std::string& state_dir) {
-  const bool standard = OwnerOfHostDir(kKubeletDir) == state_dir;
-  DetachCsiMounts(standard ? kKubeletDir : state_dir + kPrivateKubeletDir).IgnoreError();
+absl::Status DetachPluginMounts(const std::string& state_dir) {
+  absl::Status result = DetachCsiMounts(state_dir + kPrivateKubeletDir);
+  if (HoldsHostDir(kKubeletDir, state_dir)) result.Update(DetachCsiMounts(kKubeletDir));
+  return result;
+}
+
+absl::Status ReleaseHostPaths(const std::string& state_dir) {
+  absl::Status detached = DetachPluginMounts(state_dir);
   if (OwnerOfHostDir(kPodLogsDir) == state_dir) {
     std::error_code ignored;
     for (const std::string& name : ListDirectory(kPodLogsDir)) {
@@ -211,12 +221,14 @@ void ReleaseHostPaths(const std::string& state_dir) {
     unlink(absl::StrCat(kPodLogsDir, kOwnerFile).c_str());
   }
   if (OwnerOfHostDir(kKubeletDir) == state_dir) {
+    const bool taken_over = MachineHasKubelet();
     // The next node would take the socket for that of a kubelet.
-    unlink(absl::StrCat(kKubeletDir, "/device-plugins/kubelet.sock").c_str());
-    if (ListDirectory(absl::StrCat(kKubeletDir, "/pods")).empty()) {
+    if (!taken_over) unlink(absl::StrCat(kKubeletDir, "/device-plugins/kubelet.sock").c_str());
+    if (taken_over || ListDirectory(absl::StrCat(kKubeletDir, "/pods")).empty()) {
       unlink(absl::StrCat(kKubeletDir, kOwnerFile).c_str());
     }
   }
+  return detached;
 }
 
 }  // namespace skiff::node

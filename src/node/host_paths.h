@@ -72,7 +72,12 @@ bool IsPathWithin(absl::string_view path, absl::string_view dir);
 // Removes ".", "..", and repeated and trailing slashes.
 std::string NormalizedPath(const std::string& path);
 
-// Gives up the standard paths that a stopped node has, and removes its links to logs.
-void ReleaseHostPaths(const std::string& state_dir);
+// Whether Kubernetes' own kubelet has files on this machine.
+bool MachineHasKubelet();
+
+// Unmounts what drivers have mounted in the kubelet directory of a node whose pods have stopped.
+absl::Status DetachPluginMounts(const std::string& state_dir);
+// Does that, gives up the standard paths that the node has, and removes its links to logs.
+absl::Status ReleaseHostPaths(const std::string& state_dir);
 
 }  // namespace skiff::node

@@ -37,7 +37,7 @@ absl::Status WriteLogLink(const std::string& path, const std::string& target) {
   } else if (std::filesystem::read_symlink(path, error) == target) {
     return absl::OkStatus();
   }
-  unlink(path.c_str());
+  std::filesystem::remove(path, error);  // An older link, or an empty directory.
   return symlink(target.c_str(), path.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, path);
 }
 

@@ -707,9 +707,7 @@ absl::Status Node::RemoveAllPods() {
     result.Update(state.alive ? runtime->RemovePod(state.uid) : runtime->StopPod(state.uid));
     result.Update(RemoveVolumes(VolumesDir(state.uid)));
   }
-  if (const auto dir = csi_ == nullptr ? std::nullopt : options_.host_paths->kubelet_dir()) {
-    result.Update(DetachCsiMounts(*dir));
-  }
+  if (csi_ != nullptr) result.Update(DetachPluginMounts(options_.host_paths->state_dir()));
   return result;
 }
 

@@ -140,7 +140,8 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
     } else if (!sub_path.empty() && !places.volumes_dir.empty()) {
       to.source = absl::StrCat(StagingDir(places.volumes_dir), "/", container.name(), ".",
                                out->mounts.size());
-      SKIFF_RETURN_IF_ERROR(StageSubPath(source->second, sub_path, to.source));
+      const auto [root, path] = SkipOwnLogLink(source->second, sub_path, places);
+      SKIFF_RETURN_IF_ERROR(StageSubPath(root, path, to.source));
     }
     out->mounts.push_back(std::move(to));
   }

@@ -199,8 +199,8 @@ http::ConnectionLimits KubeletLimits() {
 
 }  // namespace
 
-absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip) {
-  auto bound = http::Bind(client::JoinHostPort(ip, kStandardKubeletPort));
+absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip, bool standard) {
+  auto bound = http::Bind(client::JoinHostPort(ip, standard ? kStandardKubeletPort : 0));
   // With SO_REUSEADDR two sockets can be bound to one port; only listen(2) decides between them.
   if (absl::IsAlreadyExists(bound.status()) ||
       (bound.ok() && listen(bound->socket.get(), SOMAXCONN) != 0)) {

@@ -28,8 +28,9 @@ struct KubeletSocket {
   int port = 0;
 };
 
-// Binds port 10250 of `ip`, or a free port if that one is in use. The errors are http::Bind's.
-absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip);
+// Binds port 10250 of `ip`, or a free port if that one is in use or `standard` is false. The errors
+// are http::Bind's.
+absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip, bool standard = true);
 
 class KubeletServer {
  public:

@@ -154,7 +154,7 @@ absl::StatusOr<int> RemoveLeftovers(const std::string& data_dir) {
   }
   for (const Path& node : Subdirectories(data_dir + "/nodes")) {
     result.Update(UnmountPodVolumes(node));
-    node::ReleaseHostPaths(node);
+    result.Update(node::ReleaseHostPaths(node));
   }
   if (const auto stand_in = RootlessNetwork::Adopt(data_dir + "/rootless-network")) {
     if (!is_copy) stand_in->Remove();
@@ -175,6 +175,7 @@ void RemoveAbandonedNodes(const Logger& logger) {
     std::set<std::string> killed;
     absl::Status removed = RemovePodCgroups(data_dir, /*keep_recorded=*/true, &killed);
     removed.Update(UnmountPodVolumes(state_dir));
+    removed.Update(node::ReleaseHostPaths(state_dir));
     removed.Update(network::RemoveNamespaceOf(state_dir));
     if (!killed.empty()) {
       logger.Warning("killed %d pods of the node at %s, whose files were moved or deleted",

@@ -128,6 +128,35 @@ class HostPathsTest(unittest.TestCase):
         self.assertEqual(os.listdir(POD_LOGS), ["default_theirs_1"])
         self.assertEqual(links(CONTAINER_LOGS), [])
 
+    def test_a_kubelet_that_is_installed_later_takes_its_directory_over(self):
+        self.start()
+        self.output_of("first", SERVER, "true", {KUBELET / "plugins": "/plugins"})
+        self.server.kill()
+        (KUBELET / "pki").mkdir()
+        secret, theirs = KUBELET / "pods/theirs/secret", KUBELET / "device-plugins/kubelet.sock"
+        secret.mkdir(parents=True)
+        subprocess.run(["mount", "-t", "tmpfs", "test", secret], check=True)
+        self.addCleanup(subprocess.run, ["umount", secret], check=False)
+        theirs.unlink(missing_ok=True)
+        theirs.write_text("theirs")
+        self.server.start()
+        eventually(lambda: "a kubelet runs on this machine" in self.server.log())
+        setting.reset(self.server)
+        self.assertTrue(secret.is_mount())
+        self.assertEqual(theirs.read_text(), "theirs")
+
+    def test_a_sidecar_mounts_the_logs_of_its_own_pod(self):
+        self.start()
+        script = "echo mine; until grep -h mine /logs/main/0.log; do sleep 0.1; done"
+        pod = with_host_paths(image.pod("own", script, nodeName=SERVER), {POD_LOGS: "/logs"})
+        container = pod["spec"]["containers"][0]
+        container["env"] = [
+            {"name": "ID", "valueFrom": {"fieldRef": {"fieldPath": "metadata.uid"}}}]
+        container["volumeMounts"][0]["subPathExpr"] = "default_own_$(ID)"
+        self.api.call("POST", PODS, pod)
+        eventually(lambda: self.api.phase("own"), "Succeeded")
+        self.assertIn("stdout F mine", self.api.get(f"{PODS}/own/log"))
+
     def test_a_read_only_or_full_var_log_stops_no_pod(self):
         def remount(options):
             subprocess.run(["mount", "-o", f"remount,{options}", "/var/log"], check=True)

@@ -6,6 +6,7 @@
 #include "base/user_namespace.h"
 #include "cluster/workers/node_enrollment.h"
 #include "http/client.h"
+#include "node/host_paths.h"
 
 namespace skiff::cluster {
 namespace {
@@ -33,19 +34,23 @@ absl::Status AuthorizeKubeletClient(const apiserver::http::Access& access,
 }  // namespace
 
 int KubeletPorts::Assign(const node::NodeOptions& node) {
-  if (member_ != nullptr && ports_.empty() && member_->ListensAt(node.host_ip)) {
-    ports_.push_back({node.name, node.host_ip});
-    return member_->port();
-  }
-  if (node.host_paths == nullptr) return 0;  // Simulated nodes have no address of their own.
-  // Without root the node has the machine's address, which is served only if the API is there.
-  if (Rootless() && !http::IsLoopbackHost(node.host_ip) && api_host_ != node.host_ip &&
-      api_host_ != "0.0.0.0" && api_host_ != "::") {
+  const bool shares_port = member_ != nullptr && ports_.empty() && member_->ListensAt(node.host_ip);
+  // Simulated nodes have no address of their own.
+  if (!shares_port && node.host_paths == nullptr) return 0;
+  // These nodes have the machine's address, which is served only if the API is on the network too.
+  if ((shares_port || Rootless()) && http::IsLoopbackHost(api_host_) &&
+      !http::IsLoopbackHost(node.host_ip)) {
     logger_.Info("node %s has no kubelet port, because the API does not listen on its address %s",
                  node.name, node.host_ip);
     return 0;
   }
-  absl::StatusOr<streaming::KubeletSocket> bound = streaming::BindKubeletSocket(node.host_ip);
+  if (shares_port) {
+    ports_.push_back({node.name, node.host_ip});
+    return member_->port();
+  }
+  // A kubelet that restarts needs the standard port on every address.
+  absl::StatusOr<streaming::KubeletSocket> bound =
+      streaming::BindKubeletSocket(node.host_ip, /*standard=*/!node::MachineHasKubelet());
   if (!bound.ok()) {
     logger_.Warning("node %s has no kubelet port: %s", node.name, bound.status().message());
     return 0;

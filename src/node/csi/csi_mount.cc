@@ -56,7 +56,8 @@ std::string CsiMount::TargetPath() const {
 }
 
 std::string CsiMount::StagingPath() const {
-  return block ? absl::StrCat(kCsiPluginDir, "volumeDevices/staging/", name)
+  return block ? absl::StrCat(kCsiPluginDir, "volumeDevices/staging/",
+                              api::CsiDigest(absl::StrCat(driver, "/", handle)))
                : absl::StrCat(kCsiPluginDir, driver, "/", api::CsiDigest(handle), "/globalmount");
 }
 
@@ -98,7 +99,11 @@ absl::Status DetachCsiMounts(const std::string& kubelet_dir) {
   absl::Status result;
   for (const char* parent : {"/pods/", "/plugins/"}) {
     for (const std::string& name : ListDirectory(kubelet_dir + parent)) {
-      result.Update(UnmountBelow(absl::StrCat(kubelet_dir, parent, name)));
+      const std::string path = absl::StrCat(kubelet_dir, parent, name);
+      struct stat info {};  // A link may lead to the administrator's mounts.
+      if (lstat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) {
+        result.Update(UnmountBelow(path));
+      }
     }
   }
   return result;
