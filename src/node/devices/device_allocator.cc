@@ -17,14 +17,6 @@
 #include "runtime/linux/records.h"
 
 namespace skiff::node {
-namespace {
-
-using deviceplugin::Allocation;
-using deviceplugin::PodAllocations;
-
-constexpr char kAllocationsRecord[] = "/..plugin-devices";  // No volume can have this name.
-constexpr absl::Duration kPluginCallTimeout = absl::Seconds(30);
-constexpr absl::Duration kConsultationPoll = absl::Milliseconds(10);
 
 // One container's limit of one extended resource.
 struct DeviceDemand {
@@ -33,6 +25,15 @@ struct DeviceDemand {
   int count = 0;
   bool passes_on = false;  // Later containers get the devices of an init container again.
 };
+
+namespace {
+
+using deviceplugin::Allocation;
+using deviceplugin::PodAllocations;
+
+constexpr char kAllocationsRecord[] = "/..plugin-devices";  // No volume can have this name.
+constexpr absl::Duration kPluginCallTimeout = absl::Seconds(30);
+constexpr absl::Duration kConsultationPoll = absl::Milliseconds(10);
 
 std::vector<DeviceDemand> DeviceDemandsOf(const corev1::PodSpec& pod) {
   std::vector<DeviceDemand> out;
