@@ -206,9 +206,18 @@ class Cdi(Case):
                          ["cdi 0 0 44 1.2 1.2 1.2", "block special file 640 5 44 7", OPENED, OPENED,
                           "No such file or directory"])
 
+        for name, spec in ("shared", {"shareProcessNamespace": True}), ("host", {"hostPID": True}):
+            self.assertEqual(self.run_pod(name, "echo $(cat /opt/link /opt/mounted)", {GPU: 1},
+                                          main={"tty": True}, **spec), "1.2 1.2")
+        self.create("users", "true", {GPU: 1}, hostUsers=False)
+        self.await_event("users", "Failed", "hooks, which do not work with hostUsers: false")
+        self.delete("users")
+
         pathlib.Path("/var/run/cdi/broken.json").write_text("{")
-        self.write("/var/run/cdi/gpu.json", {"env": ["MODE=upgraded"]})
-        self.assertEqual(self.run_pod("upgraded", "echo $MODE", {GPU: 1}), "upgraded")
+        self.write("/var/run/cdi/gpu.json", {"env": ["MODE=upgraded"], "deviceNodes": [
+            {"path": "/opt/char", "type": "c", "major": MAJOR, "uid": 5}]})
+        self.assertEqual(self.run_pod("upgraded", "echo $MODE $(stat -c %u /opt/char)", {GPU: 1},
+                                      hostUsers=False), "upgraded 5")
 
         for name, hook, wanted in [
                 ("fails", {"args": ["sh", "-c", "echo no driver >&2; exit 3"]},

@@ -71,6 +71,11 @@ absl::StatusOr<HookSteps> HookSteps::Prepare(const PodSpec& pod, const Container
     return absl::InvalidArgumentError(
         "the container's devices have hooks, which do not work with shareProcessNamespace");
   }
+  // They would run as the host's root, who cannot create files in an ID-mapped root.
+  if (pod.user_namespace) {
+    return absl::InvalidArgumentError(
+        "the container's devices have hooks, which do not work with hostUsers: false");
+  }
   steps.before_root.Step({"hook-keep-host"});
   steps.after_mounts.Step({"hook-enter-host", rootfs}).Step({"cd", rootfs});
   steps.after_mounts.Append(of_host.bytes()).Step({"pivot", rootfs});

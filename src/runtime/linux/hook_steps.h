@@ -11,7 +11,7 @@ namespace skiff::runtime {
 // All scripts are empty for a container without hooks.
 struct HookSteps {
   // Writes the bundle from which hooks read the container's root. kInvalidArgument: the pod's shim
-  // is too old.
+  // is too old, or the pod has a user namespace.
   static absl::StatusOr<HookSteps> Prepare(const PodSpec& pod, const ContainerSpec& container,
                                            const ContainerPlace& place);
 

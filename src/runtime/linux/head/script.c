@@ -305,11 +305,12 @@ static int do_node(char** w) {
   if (mknod(w[0], mode, (dev_t)strtoull(w[2], NULL, 10)) != 0) {
     return errno == EEXIST ? 0 : fail(w[0]);
   }
-  if (chown(w[0], (uid_t)strtoul(w[3], NULL, 10), (gid_t)strtoul(w[4], NULL, 10)) != 0 ||
-      chmod(w[0], mode & 07777) != 0) {
-    return fail(w[0]);
-  }
-  return 0;
+  uid_t uid = (uid_t)strtoul(w[3], NULL, 10);
+  gid_t gid = (gid_t)strtoul(w[4], NULL, 10);
+  /* With hostUsers: false, a file outside /dev can belong only to the pod's IDs. */
+  int owned = chown(w[0], uid, gid) == 0 ||
+              (errno == EOVERFLOW && chown(w[0], pod_root_id + uid, pod_root_id + gid) == 0);
+  return owned && chmod(w[0], mode & 07777) == 0 ? 0 : fail(w[0]);
 }
 
 /* console: mounts the terminal that is standard input at /dev/console. */
