@@ -206,12 +206,12 @@ class Cdi(Case):
                          ["cdi 0 0 44 1.2 1.2 1.2", "block special file 640 5 44 7", OPENED, OPENED,
                           "No such file or directory"])
 
-        for name, spec in ("shared", {"shareProcessNamespace": True}), ("host", {"hostPID": True}):
-            self.assertEqual(self.run_pod(name, "echo $(cat /opt/link /opt/mounted)", {GPU: 1},
-                                          main={"tty": True}, **spec), "1.2 1.2")
-        self.create("users", "true", {GPU: 1}, hostUsers=False)
-        self.await_event("users", "Failed", "hooks, which do not work with hostUsers: false")
-        self.delete("users")
+        self.assertEqual(self.run_pod("host", "echo $(cat /opt/link /opt/mounted)", {GPU: 1},
+                                      main={"tty": True}, hostPID=True), "1.2 1.2")
+        for field, value in ("hostUsers", False), ("shareProcessNamespace", True):
+            self.create(field.lower(), "true", {GPU: 1}, **{field: value})
+            self.await_event(field.lower(), "Failed", f"hooks, which do not work with {field}")
+            self.delete(field.lower())
 
         pathlib.Path("/var/run/cdi/broken.json").write_text("{")
         self.write("/var/run/cdi/gpu.json", {"env": ["MODE=upgraded"], "deviceNodes": [
