@@ -43,6 +43,8 @@ cd "$(dirname "$0")"
 set -- libc_data.o -static-libstdc++ -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro -Wl,-z,now -s
 if [ -n "${{SYSROOT:-}}" ]; then
   set -- "$@" glibc_compat.o --sysroot="$SYSROOT" -B "$SYSROOT/usr/lib64" -L "$SYSROOT/usr/lib64"
+  # The compiler's libgcc_s needs a newer glibc, but each system brings its own.
+  set -- "$@" -Wl,--allow-shlib-undefined
 fi
 {cxx} "$@" {program} \\
   -ldl -lrt -Wl,-Map=skiff.map -o skiff
