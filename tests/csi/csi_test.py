@@ -33,15 +33,16 @@ class CsiTest(StorageCase):
                    "spec": {**cls.backend.pod_spec(), "nodeName": NODE}})
         eventually(lambda: cls.api.ask("GET", f"{STORAGE}/csinodes/{NODE}")[0], 200)
 
-    def provision(self, name, mode="Filesystem", **source):
+    def provision(self, name, mode="Filesystem", access="ReadWriteOnce", **source):
         """Creates a volume and its claim, and returns the volume's directory or file."""
         kind = {"block": {}} if mode == "Block" else {"mount": {}}
         self.backend.call("CreateVolume",
                           self.backend.pb.CreateVolume(name=name, volume_capabilities=[kind]))
         self.api.call("POST", VOLUMES, {"metadata": {"name": name}, "spec": {
-            "capacity": {"storage": "1Mi"}, "accessModes": ["ReadWriteOnce"], "volumeMode": mode,
+            "capacity": {"storage": "1Mi"}, "accessModes": [access], "volumeMode": mode,
             "mountOptions": ["noatime"], "csi": {"driver": NAME, "volumeHandle": name, **source}}})
-        self.api.call("POST", CLAIMS, claim(name, "", "1Mi", volumeName=name, volumeMode=mode))
+        self.api.call("POST", CLAIMS, claim(name, "", "1Mi", volumeName=name, volumeMode=mode,
+                                            accessModes=[access]))
         return self.backend.data / "volumes" / name / "data"
 
     def attached_nodes(self, volume):
@@ -138,6 +139,15 @@ class CsiTest(StorageCase):
             volumeMounts=[], volumeDevices=[{"name": "data", "devicePath": "/dev/raw"}])
         self.assertEqual(self.output(pod), "first")
         self.assertEqual(data.read_bytes()[:5], b"first")
+
+    def test_read_write_once_pod_holds_without_the_scheduler(self):
+        self.provision("sole", access="ReadWriteOncePod")
+        self.start(consumer("owner", "sole"))
+        self.api.call("POST", PODS, consumer("waiter", "sole", nodeName=NODE))
+        self.await_event("waiter", "FailedMount", "already in use by another pod")
+        self.delete("owner")
+        self.await_phase("waiter", "Running")
+        self.delete("waiter")
 
     def test_node_completes_an_expansion(self):
         self.provision("grown", nodeExpandSecretRef={"name": "expand", "namespace": "default"})

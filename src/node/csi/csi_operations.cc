@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "api/csi.h"
 #include "api/pod_resources.h"
@@ -147,6 +148,12 @@ absl::Status PublishCsiMount(const CsiJob& job, CsiProgress* progress) {
     return absl::OkStatus();
   }
   SKIFF_ASSIGN_OR_RETURN(const CsiSource source, FetchCsiSource(job));
+  // The scheduler enforces this too, but a pod with a nodeName bypasses it.
+  if (job.shared && !progress->recorded &&
+      absl::c_linear_search(source.volume.access_modes(), "ReadWriteOncePod")) {
+    return absl::FailedPreconditionError(
+        "volume uses the ReadWriteOncePod access mode and is already in use by another pod");
+  }
   csi::PublishRequest request;
   SKIFF_ASSIGN_OR_RETURN(*request.mutable_publish_context(), CheckCsiAttachment(job, source));
   request.set_volume_id(job.mount.handle);
