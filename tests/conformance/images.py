@@ -100,10 +100,14 @@ def _images(programs, source):
                           "etc/os-release": ('NAME="Stand-in for Alpine Linux"\n', 0o644)})
         yield pet, [shell, picture], {"Entrypoint": "httpd -f -p 80 -h /www".split()}
     # One spec expects the wording of busybox's /bin/sh. Those on variables find `sh` by PATH.
-    ash = _layer({}, {"bin/sh": "busybox", "usr/bin/sh": "/bin/bash"})
+    # Specs on fsGroup expect `ls -l` to show group 1000 as a number.
+    groups = {"etc/group": ("root:x:0:\nnobody:x:65534:\n", 0o644)}
+    ash = _layer(groups, {"bin/sh": "busybox", "usr/bin/sh": "/bin/bash"})
     yield "BusyBox", [shell, ash], {"Cmd": ["sh"]}
-    for name in ("Perl", "GlibcDnsTesting"):
-        yield name, [shell], {"Cmd": ["sh"]}
+    yield "Perl", [shell], {"Cmd": ["sh"]}
+    # Storage specs use options of dd that busybox lacks.
+    gnu_dd = _layer(_with_libraries({"usr/bin/dd": "/bin/dd"}))
+    yield "GlibcDnsTesting", [shell, gnu_dd], {"Cmd": ["sh"]}
     yield "NonRoot", [shell], {"Entrypoint": ["id"], "User": "1234"}
     yield "Nonewprivs", [shell, setuid], {"Entrypoint": ["/nonewprivs"]}
     server = _layer({"sample-apiserver": ((programs / "sample-apiserver").read_bytes(), 0o755)})

@@ -10,7 +10,7 @@ from support.machines import PODS
 
 CLASSES = "/apis/storage.k8s.io/v1/storageclasses"
 MIB = 1 << 20
-FILL = "yes > /data/fill; stat -c %s /data/fill; rm /data/fill"
+FILL = "cat /dev/zero > /data/fill; stat -c %s /data/fill; rm /data/fill"
 CAP_SYS_RESOURCE = 24
 
 

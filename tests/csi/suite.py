@@ -27,8 +27,9 @@ from support import eventually, image, temporary_directory
 from support.machines import Server
 
 SPECS = r"(Dynamic PV|Dynamic Snapshot|Ephemeral-volume)"
-# These need SSH access to the nodes, Windows, or features that the driver lacks.
-LEFT_OUT = r"\[Disruptive\]|\[Serial\]|stress|performance|" \
+# These log in to the nodes or enter the mount namespace of the machine's PID 1, put load on the
+# machine, or need Windows or features that the driver lacks.
+LEFT_OUT = r"\[Disruptive\]|not mount / map unused volumes|\[Serial\]|stress|performance|" \
            r"\[Feature:(Windows|SELinux|VolumeAttributesClass|VolumeSourceXFS|volumegroupsnapshot)"
 CAPABILITIES = ["persistence", "block", "fsGroup", "exec", "multipods", "RWX", "readWriteOncePod",
                 "controllerExpansion", "nodeExpansion", "onlineExpansion", "offlineExpansion",
