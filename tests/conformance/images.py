@@ -98,7 +98,7 @@ def _images(programs, source):
         data = (json.dumps({"image": f"{pet.lower()}.jpg"}), 0o644)
         picture = _layer({"www/data.json": data, "data.json": data,
                           "etc/os-release": ('NAME="Stand-in for Alpine Linux"\n', 0o644)})
-        yield pet, [shell, picture], {"Entrypoint": "httpd -f -p 80 -h /www".split()}
+        yield pet, [shell, picture], {"Entrypoint": ["httpd", "-f", "-p", "80", "-h", "/www"]}
     # One spec expects the wording of busybox's /bin/sh. Those on variables find `sh` by PATH.
     # Specs on fsGroup expect `ls -l` to show group 1000 as a number.
     groups = {"etc/group": ("root:x:0:\nnobody:x:65534:\n", 0o644)}

@@ -7,7 +7,6 @@ import subprocess
 
 from deployment import CSI_DRIVER, NAME, STORAGE, Backend, attacher
 from storage_case import CLAIMS, NODE, VOLUMES, StorageCase, claim, consumer, main
-
 from support import eventually, image
 from support.machines import PODS, Api
 

@@ -11,7 +11,6 @@ import sys
 import threading
 
 import grpc
-
 from support import image
 
 HERE = pathlib.Path(__file__).resolve().parent

@@ -4,7 +4,6 @@ import pathlib
 import signal
 
 from storage_case import CLAIMS, VOLUMES, StorageCase, claim, consumer, main
-
 from support import eventually
 from support.machines import PODS
 

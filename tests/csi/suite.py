@@ -20,9 +20,8 @@ import subprocess
 import sys
 
 import conformance
-from deployment import CSI_DRIVER, HERE, NAME, SOCKET, STORAGE, Backend, attacher
-
 import support
+from deployment import CSI_DRIVER, HERE, NAME, SOCKET, STORAGE, Backend, attacher
 from support import eventually, image, temporary_directory
 from support.machines import Server
 
