@@ -46,6 +46,15 @@ bool StoresOutputsNow(const PodRecord& pod, const PodShutdown& shutdown) {
          !(shutdown.Controls(pod) && MayRunAgain(pod.object->As<corev1::Pod>()));
 }
 
+void BeginEndingPod(const NodeContext& node, absl::Time now, PodRecord& pod) {
+  pod.memory.ending_since = now;
+  if (!pod.object->meta().has_deletion_timestamp() &&
+      DeadlineExceeded(pod.object->As<corev1::Pod>(), now)) {
+    node.RecordEvent(pod, "Normal", "DeadlineExceeded",
+                     "Pod was active on the node longer than the specified deadline");
+  }
+}
+
 client::WatchOptions OfNode(const std::string& name) {
   client::WatchOptions options;
   options.field_selector = absl::StrCat("spec.nodeName=", name);
@@ -537,14 +546,7 @@ void Node::Sync(const std::string& uid) {
                                     csi_ != nullptr && csi_->IsPending(uid))) {
     plan.action = PodPlan::Action::kNone;
   }
-  if (plan.whole_pod && !pod->memory.ending_since) {
-    pod->memory.ending_since = now;
-    if (!pod->object->meta().has_deletion_timestamp() &&
-        DeadlineExceeded(pod->object->As<corev1::Pod>(), now)) {
-      Say(*pod, "Normal", "DeadlineExceeded",
-          "Pod was active on the node longer than the specified deadline");
-    }
-  }
+  if (plan.whole_pod && !pod->memory.ending_since) BeginEndingPod(context_, now, *pod);
   if (!pod_status_.Delays(uid, *pod, plan)) pod_status_.Write(uid);
   // How it ended must be said first: after that nobody knows. The answer leads back here.
   if (plan.action == PodPlan::Action::kRemove && pod->reporting.writing) return;
