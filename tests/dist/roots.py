@@ -33,7 +33,8 @@ cp "$(command -v busybox)" run/busybox  # The root has no umount.
 pivot_root . mnt
 cd /
 /run/busybox umount -l /mnt
-exec env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 bash -euc "$2"
+exec env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 \\
+  bash -euc "$2"
 """
 
 
