@@ -173,6 +173,10 @@ void AddLoopForFork(UvExecutor* loop) {
        {uv.backend_fd, uv.async_io_watcher.fd, uv.signal_pipefd[0], uv.signal_pipefd[1]}) {
     MarkForFork(fd);
   }
+  // Since 1.45, libuv also opens an io_uring between these two, and does not expose it.
+  for (int fd = uv.backend_fd + 1; uv_version() >= 0x012d00 && fd < uv.signal_pipefd[0]; ++fd) {
+    if (PathPrefixOf(fd) == "anon_inode:[io_uring]/") MarkForFork(fd);
+  }
   ForkedLoops& all = *LoopsOfProcess();
   const MutexLock lock(&all.mutex);
   all.loops.push_back(loop);
