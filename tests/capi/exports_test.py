@@ -30,7 +30,9 @@ def main(library):
                       for line in run("nm", "-DC", "--defined-only", library).splitlines())
     if "--rewrite" in sys.argv:
         GOLDEN.write_text("\n".join(exported) + "\n")
-    golden = GOLDEN.read_text().splitlines()
+    # Abseil's inline namespace names its release, which differs between distributions.
+    exported, golden = ([re.sub(r"absl::(debian|lts_)\d+::", "absl::", name) for name in listed]
+                        for listed in (exported, GOLDEN.read_text().splitlines()))
     findings = [f"{name}: exported, but not in {GOLDEN.relative_to(ROOT)}"
                 for name in exported if name not in golden]
     findings += [f"{name}: in {GOLDEN.relative_to(ROOT)}, but not exported"

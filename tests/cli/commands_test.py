@@ -199,7 +199,7 @@ class Commands(unittest.TestCase):
         self.assertEqual(self.home.ok("help", "image", "load"), self.home.ok("image", "load", "-h"))
         self.assertIn("Subcommands", self.home.error())
         self.assertIn("127.0.0.1:6443", self.home.ok("help", "dev"))
-        self.assertIn("=30s", self.home.ok("wait", "--help"))
+        self.assertRegex(self.home.ok("wait", "--help"), r"--timeout \S+(=30s| \[30s\])")
         self.assertIn('unknown command "lod" for "skiff image"', self.home.error("image", "lod"))
 
 
