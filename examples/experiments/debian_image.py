@@ -1,7 +1,8 @@
 """Builds an OCI image from the files of installed Debian packages. Needs no network.
 
 The image gets the named packages, the Python packages that they depend on, and every shared
-library that their programs load. Documentation and the machine's /etc stay out.
+library that their programs load. Documentation and the machine's /etc, except for its CA
+bundle, stay out.
 """
 
 import hashlib
@@ -17,6 +18,7 @@ from pathlib import Path
 # PostgreSQL's JIT compiler would add LLVM, which is larger than all the rest.
 LEFT_OUT = re.compile(r"^/(etc|var|usr/share/(doc|info|lintian|locale|man))(/|$)|bitcode|llvmjit"
                       r"|/postgresql/\d+/man/")
+CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt"  # Debian 13's requests reads it on import.
 PASSWD = "root:x:0:0::/root:/bin/sh\nwww-data:x:33:33::/:/bin/sh\npostgres:x:999:999::/:/bin/sh\n"
 GROUP = "root:x:0:\nwww-data:x:33:\npostgres:x:999:\n"
 
@@ -74,7 +76,8 @@ def _files_of(packages: Iterable[str]) -> set[Path]:
 
 def _write_layer(path: Path, packages: Iterable[str], extra: Mapping[str, str]) -> None:
     files = _files_of(packages)
-    texts = {"/etc/passwd": PASSWD, "/etc/group": GROUP, **extra}
+    texts = {"/etc/passwd": PASSWD, "/etc/group": GROUP, CA_BUNDLE: Path(CA_BUNDLE).read_text(),
+             **extra}
     directories = {parent for one in files.union(map(Path, texts)) for parent in one.parents[:-1]}
     with tarfile.open(path, "w", format=tarfile.GNU_FORMAT) as layer:
         for directory in sorted(directories | {Path("/tmp")}):

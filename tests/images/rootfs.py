@@ -49,6 +49,7 @@ def with_apt_and_pip(root):
     needed = subprocess.check_output(["ldd", *programs, *modules], text=True)
     for path in {*programs, *re.findall(r"(/\S+) \(0x", needed)}:
         _add(root, path)
+    _add(root, "/etc/ssl/certs/ca-certificates.crt")  # Debian 13's pip reads it on import.
     # Busybox's shell would run its own dpkg and tar.
     (root / "usr/bin/sh").unlink()
     (root / "usr/bin/sh").symlink_to("dash")
