@@ -101,7 +101,7 @@ class Pods(unittest.TestCase):
         self.assertIn("access denied", self.shows("mismatch", name, spec=elsewhere))
         spec = self.secret(
             "legacy",
-            {host.replace("127", "*"): {"auth": base64.b64encode(b"user:secret").decode()}},
+            {host.replace("127", "*", 1): {"auth": base64.b64encode(b"user:secret").decode()}},
             legacy=True,
         )
         self.assertEqual(self.shows("peer", name, spec=spec, imagePullPolicy="Never"), "private")
