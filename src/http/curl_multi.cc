@@ -2,10 +2,15 @@
 
 #include <fcntl.h>
 #include <linux/sockios.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <array>
+#include <cstdint>
+#include <filesystem>
+#include <string>
 
 #include "base/close_on_fork.h"
 #include "base/unique_fd.h"
@@ -33,6 +38,17 @@ bool IsWakeupPair(CURLM* multi, int reader, int writer) {
          QueuedBytes(writer, SIOCOUTQ) > 0 && recv(reader, &byte, 1, MSG_DONTWAIT) == 1;
 }
 
+// Since 8.11, curl uses one eventfd instead.
+bool IsWakeupEventFd(CURLM* multi, int fd) {
+  std::error_code error;
+  const auto kind = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd), error);
+  pollfd readable{.fd = fd, .events = POLLIN, .revents = 0};
+  uint64_t count = 0;
+  return kind == "anon_inode:[eventfd]" && poll(&readable, 1, 0) == 0 &&
+         curl_multi_wakeup(multi) == CURLM_OK && poll(&readable, 1, 0) == 1 &&
+         read(fd, &count, sizeof count) > 0;
+}
+
 }  // namespace
 
 // curl does not report its wakeup sockets. They get the lowest free numbers, unless another thread
@@ -47,6 +63,10 @@ CURLM* NewPrivateMulti() {
         fcntl(fd, F_SETFD, FD_CLOEXEC);
         MarkForFork(fd);
       }
+      return multi;
+    }
+    if (multi != nullptr && IsWakeupEventFd(multi, pair[0])) {
+      MarkForFork(pair[0]);
       return multi;
     }
     if (multi == nullptr || attempt == kAttempts) return multi;
