@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "temp_dir.h"
+#include "tests/temp_dir.h"
 
 namespace skiff::node {
 namespace {
