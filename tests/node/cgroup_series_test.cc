@@ -1,6 +1,7 @@
 #include "node/cgroup_series.h"
 
 #include <catch2/catch.hpp>
+#include <cmath>
 #include <filesystem>
 #include <fstream>
 
@@ -36,10 +37,10 @@ TEST_CASE("cgroup series are the same in v1 and v2") {
                      {"memory.oom_control", "oom_kill_disable 0\noom_kill 1\n"}})};
   for (const std::vector<std::string>& dirs : {v2, hybrid}) {
     const SeriesValues series = ReadCgroupSeries(dirs);
-    CHECK(series.at(kCpuUsageSeries) == Approx(3));
+    CHECK(std::abs(series.at(kCpuUsageSeries) - 3) < 1e-9);
     CHECK(series.at("container_cpu_cfs_periods_total") == 40);
     CHECK(series.at("container_cpu_cfs_throttled_periods_total") == 4);
-    CHECK(series.at("container_cpu_cfs_throttled_seconds_total") == Approx(0.5));
+    CHECK(std::abs(series.at("container_cpu_cfs_throttled_seconds_total") - 0.5) < 1e-9);
     CHECK(series.at(kWorkingSetSeries) == 7000);
     CHECK(series.at("container_memory_rss") == 5000);
     CHECK(series.at("container_memory_cache") == 3000);
