@@ -66,6 +66,8 @@ class Backend:
             "containers": [{
                 "name": "driver", "image": image.IMAGE, "command": command,
                 "securityContext": {"privileged": True},
+                # The default path would get its mount point in the machine's /dev.
+                "terminationMessagePath": "/tmp/termination-log",
                 "env": [{"name": "NODE",
                          "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}],
                 "volumeMounts": [{
