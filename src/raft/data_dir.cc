@@ -214,9 +214,11 @@ absl::Status FromRocks(const rocksdb::Status& status, absl::string_view dir) {
     return absl::PermissionDeniedError(
         absl::StrCat("data directory ", dir, " is not writable: ", text));
   }
-  if (status.IsCorruption() || absl::StrContains(text, "No such file")) {
-    return absl::DataLossError(absl::StrCat(message, "; ", kRemedy));
+  if (absl::StrContains(text, "No such file")) {
+    return absl::DataLossError(
+        absl::StrCat(message, "; offset unknown: the whole file is missing; ", kRemedy));
   }
+  if (status.IsCorruption()) return absl::DataLossError(absl::StrCat(message, "; ", kRemedy));
   if (status.IsInvalidArgument()) return absl::FailedPreconditionError(message);
   return absl::UnavailableError(message);
 }
