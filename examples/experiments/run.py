@@ -79,7 +79,8 @@ class Application:
         layout = self.work / "image"
         sources = {f"/app/{path.name}": path.read_text() for path in HERE.glob("app/*.py")}
         debian_image.build(layout, IMAGE_PACKAGES, sources,
-                           {"Env": [f"PATH=/usr/lib/postgresql/{POSTGRES}/bin:/usr/sbin:/usr/bin"]})
+                           {"Env": [f"PATH=/usr/lib/postgresql/{POSTGRES}/bin:/usr/sbin:/usr/bin",
+                                    "CRYPTOGRAPHY_OPENSSL_NO_LEGACY=1"]})  # Not in the image.
         subprocess.run(["skopeo", "--insecure-policy", "copy", "--quiet", "--dest-tls-verify=false",
                         "--dest-compress-format=gzip", "--dest-compress-level=1", f"oci:{layout}",
                         f"docker://{self.registry_address}/experiments:v1"], check=True)

@@ -178,7 +178,7 @@ bool Ends(int fd) {
   while (true) {
     const ssize_t n = recv(fd, bytes, sizeof bytes, 0);
     if (n == 0) return true;
-    if (n < 0) return errno == ECONNRESET;
+    if (n < 0 && errno != EINTR) return errno == ECONNRESET;
   }
 }
 

@@ -239,6 +239,7 @@ TEST_CASE("leadership is handed over without losing a write") {
     members.members[leader].store->TransferLeadership(next,
                                                       [&](absl::Status status) { done = status; });
     REQUIRE(members.Commit(leader, PutTxn(absl::StrCat("t", i), "x")).ok());
+    REQUIRE(members.Await([&] { return done.has_value(); }, absl::Seconds(3)));
     REQUIRE(done->ok());
     REQUIRE(members.Await([&] { return members.members[next].leads; }, absl::Seconds(3)));
   }
