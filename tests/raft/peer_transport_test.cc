@@ -220,7 +220,7 @@ class Impostor {
   bool Turn() {
     Flush();
     char bytes[4096];
-    const ssize_t n = recv(fd_.get(), bytes, sizeof bytes, 0);
+    const ssize_t n = TEMP_FAILURE_RETRY(recv(fd_.get(), bytes, sizeof bytes, 0));
     if (n <= 0) return false;
     std::string plaintext;
     const absl::Status status =
