@@ -197,11 +197,11 @@ int GrpcTransport::OnStreamClose(nghttp2_session* /*session*/, int32_t id, uint3
 }
 
 ssize_t GrpcTransport::ReadOutput(nghttp2_session* session, int32_t id, uint8_t* buffer,
-                                  size_t room, uint32_t* flags, nghttp2_data_source* /*source*/,
+                                  size_t limit, uint32_t* flags, nghttp2_data_source* /*source*/,
                                   void* self) {
   GrpcStream* const stream = StreamOf(self, id);
   if (stream == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
-  const size_t count = std::min(room, stream->output.size());
+  const size_t count = std::min(limit, stream->output.size());
   std::memcpy(buffer, stream->output.data(), count);
   stream->output.erase(0, count);
   if (!stream->output.empty()) return static_cast<ssize_t>(count);

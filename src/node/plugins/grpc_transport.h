@@ -67,7 +67,7 @@ class GrpcTransport {
                     size_t size, void* self);
   static int OnFrame(nghttp2_session* session, const nghttp2_frame* frame, void* self);
   static int OnStreamClose(nghttp2_session* session, int32_t id, uint32_t error, void* self);
-  static ssize_t ReadOutput(nghttp2_session* session, int32_t id, uint8_t* buffer, size_t room,
+  static ssize_t ReadOutput(nghttp2_session* session, int32_t id, uint8_t* buffer, size_t limit,
                             uint32_t* flags, nghttp2_data_source* source, void* self);
 
   const Role role_;
