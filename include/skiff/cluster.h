@@ -118,9 +118,10 @@ struct ClusterOptions {
 
   // The network settings are fixed when the cluster is created. An empty string means the stored
   // value, or the default in a new cluster; a value that differs from the stored one is refused.
-  // The IPv4 range of pod addresses, /8 to /24. Default: a free range 10.N.0.0/16.
+  // The two ranges are each IPv4, IPv6, or one of each with a comma between (docs/dual-stack.md).
+  // The range of pod addresses; IPv4 takes /8 to /24. Default: a free range 10.N.0.0/16.
   std::string cluster_cidr;
-  // The IPv4 range of ClusterIPs, /8 to /28. Default: 10.96.0.0/16.
+  // The range of ClusterIPs; IPv4 takes /8 to /28. Default: 10.96.0.0/16.
   std::string service_cidr;
   // The range of node ports, "FIRST-LAST". Default: 30000-32767.
   std::string service_node_port_range;
@@ -189,6 +190,18 @@ struct ClusterOptions {
   std::string pod_rules;
   // The virtual clock also advances by itself, for clients that only wait.
   bool auto_advance = false;
+
+  // A directory of manifests and image archives that is applied at the start and whenever it
+  // changes (docs/manifest-directory.md). Empty: none.
+  std::string manifest_dir;
+  // A YAML file with the schedule, retention and destination of backups (docs/backups.md), read at
+  // the start. Empty: no scheduled backups.
+  std::string backup_config;
+  // A file in Kubernetes' AuthenticationConfiguration format, which names the OIDC providers whose
+  // tokens the API accepts (docs/sign-in.md). Empty: none.
+  std::string authentication_config;
+  // Pods keep their IPv6 source address outside the cluster, for a range that the network routes.
+  bool ipv6_routed = false;
 };
 
 // One series of a metric, for Cluster::PublishMetric.
