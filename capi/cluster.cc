@@ -138,6 +138,22 @@ void skiff_options_set_direct_routing(skiff_options* options, int enabled) {
   if (options != nullptr) options->options.direct_routing = enabled != 0;
 }
 
+void skiff_options_set_manifest_dir(skiff_options* options, const char* path) {
+  if (options != nullptr) Set(options, &options->options.manifest_dir, path, "");
+}
+
+void skiff_options_set_backup_config(skiff_options* options, const char* path) {
+  if (options != nullptr) Set(options, &options->options.backup_config, path, "");
+}
+
+void skiff_options_set_authentication_config(skiff_options* options, const char* path) {
+  if (options != nullptr) Set(options, &options->options.authentication_config, path, "");
+}
+
+void skiff_options_set_ipv6_routed(skiff_options* options, int routed) {
+  if (options != nullptr) options->options.ipv6_routed = routed != 0;
+}
+
 void skiff_options_set_eviction_hard(skiff_options* options, const char* thresholds) {
   if (options != nullptr) Set(options, &options->options.eviction_hard, thresholds, "");
 }

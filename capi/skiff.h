@@ -238,6 +238,17 @@ SKIFF_API void skiff_options_set_direct_routing(skiff_options* options, int enab
  * "memory.available<100Mi,nodefs.available<5%". Copied; opening returns INVALID if it is malformed.
  * NULL or "": no pod is evicted for node pressure. */
 SKIFF_API void skiff_options_set_eviction_hard(skiff_options* options, const char* thresholds);
+/* A directory of manifests and image archives that is applied at the start and whenever it changes
+ * (docs/manifest-directory.md). NULL or "": none. */
+SKIFF_API void skiff_options_set_manifest_dir(skiff_options* options, const char* path);
+/* A YAML file with the schedule, retention and destination of backups (docs/backups.md).
+ * NULL or "": no scheduled backups. */
+SKIFF_API void skiff_options_set_backup_config(skiff_options* options, const char* path);
+/* A file in Kubernetes' AuthenticationConfiguration format, which names the OIDC providers whose
+ * tokens the API accepts (docs/sign-in.md). NULL or "": none. */
+SKIFF_API void skiff_options_set_authentication_config(skiff_options* options, const char* path);
+/* Not 0: pods keep their IPv6 source address outside the cluster (docs/dual-stack.md). */
+SKIFF_API void skiff_options_set_ipv6_routed(skiff_options* options, int routed);
 /* Not 0: the nodes of this process reject a pod that asks for what the host cannot provide
  * (skiff_host_limitations), or for a field that Skiff ignores. 0 (default): the pod runs with a
  * Warning event. Also applies to a worker. */

@@ -40,6 +40,10 @@ struct DevOptions {
   std::string devices;
   bool direct_routing = false;
   std::string eviction_hard;
+  std::string manifest_dir;
+  std::string backup_config;
+  std::string authentication_config;
+  bool ipv6_routed = false;
   bool test_api = false;
   bool lightweight_nodes = false;
   bool strict = false;

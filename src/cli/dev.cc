@@ -58,6 +58,10 @@ ClusterOptions OptionsOf(const DevOptions& options) {
   out.pod_max_pids = options.pod_max_pids;
   out.eviction_hard = options.eviction_hard;
   out.strict = options.strict;
+  out.manifest_dir = options.manifest_dir;
+  out.backup_config = options.backup_config;
+  out.authentication_config = options.authentication_config;
+  out.ipv6_routed = options.ipv6_routed;
   out.encryption_key_file = options.encryption_key_file;
   out.test_api = options.test_api;
   out.audit = options.audit;

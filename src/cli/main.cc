@@ -156,9 +156,11 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                       "spread or binpack: for pods of the default scheduler (spread)");
   command->add_option("--eviction-hard", options->eviction_hard, kEvictionHelp);
   command->add_option("--cluster-cidr", options->cluster_cidr,
-                      "IPv4 range of pod addresses (a free 10.N.0.0/16)");
+                      "Range of pod addresses: IPv4, IPv6 or both with a comma (a free 10.N.0.0/16)");
   command->add_option("--service-cidr", options->service_cidr,
-                      "IPv4 range of ClusterIPs (10.96.0.0/16)");
+                      "Range of ClusterIPs: IPv4, IPv6 or both with a comma (10.96.0.0/16)");
+  command->add_flag("--ipv6-routed", options->ipv6_routed,
+                    "Pods keep their IPv6 source address outside the cluster");
   command->add_option("--service-node-port-range", options->service_node_port_range,
                       "Range of node ports (30000-32767)");
   command->add_option("--cluster-domain", options->cluster_domain,
@@ -171,6 +173,12 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
                     "Give each Ingress host to the first namespace that uses it");
   command->add_option("--ingress-trusted-proxies", options->ingress_trusted_proxies,
                       "CIDR,... of load balancers whose X-Forwarded-* fields are accepted (none)");
+  command->add_option("--manifest-dir", options->manifest_dir,
+                      "Manifests and image archives to apply at the start and on change");
+  command->add_option("--backup-config", options->backup_config,
+                      "A YAML file with the schedule, retention and destination of backups");
+  command->add_option("--authentication-config", options->authentication_config,
+                      "An AuthenticationConfiguration file that names OIDC providers");
   AddKeyFile(command, options);
   AddAuditOptions(command, &options->audit);
   command->add_flag("-v,--verbose", options->verbose, "Say more on standard error");

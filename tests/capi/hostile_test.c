@@ -16,6 +16,10 @@ TEST(NullOptionsAndHandlesAreIgnored) {
   skiff_options_set_process_env(NULL, "x", "y");
   skiff_options_set_direct_routing(NULL, 1);
   skiff_options_set_eviction_hard(NULL, "none");
+  skiff_options_set_manifest_dir(NULL, "none");
+  skiff_options_set_backup_config(NULL, "none");
+  skiff_options_set_authentication_config(NULL, "none");
+  skiff_options_set_ipv6_routed(NULL, 1);
   skiff_options_set_lightweight_nodes(NULL, 1);
   skiff_options_set_auto_complete(NULL, 1);
   skiff_options_set_pod_rules(NULL, "rules.yaml");

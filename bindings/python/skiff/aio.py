@@ -338,7 +338,11 @@ class Cluster(Client):
                  ingress_exclusive_hosts: bool = False,
                  ingress_trusted_proxies: str | Iterable[str] = (),
                  auto_complete: bool = False, pod_rules: str | os.PathLike[str] | None = None,
-                 auto_advance: bool = False, test_api: bool = False) -> None:
+                 auto_advance: bool = False, test_api: bool = False,
+                 manifest_dir: str | os.PathLike[str] | None = None,
+                 backup_config: str | os.PathLike[str] | None = None,
+                 authentication_config: str | os.PathLike[str] | None = None,
+                 ipv6_routed: bool = False) -> None:
         options = {name: value for name, value in locals().items()
                    if name not in ("self", "__class__")}
         super().__init__(functools.partial(cluster.Cluster, **options))

@@ -31,6 +31,10 @@ def check_host() -> list[dict[str, Any]]:
     return json.loads(take(out))
 
 
+def _path(path: str | os.PathLike[str] | None) -> bytes | None:
+    return _text(None if path is None else os.fsencode(path))
+
+
 def _virtual_environment() -> dict[str, str]:
     """Returns the variables that activate this interpreter's virtual environment, if it has one."""
     if sys.prefix == sys.base_prefix:
@@ -93,6 +97,10 @@ class Cluster(Members, Embedded):
     schedulers: the program's own (see scheduling).  scheduling_strategy: "spread" or "binpack".
     devices: a YAML file of extended resources and their device files, which the first node offers.
     eviction_hard: node-pressure thresholds, as in "memory.available<100Mi"; None: no eviction.
+    manifest_dir: manifests and image archives that are applied at the start and on change.
+    backup_config: a YAML file with the schedule, retention and destination of backups.
+    authentication_config: an AuthenticationConfiguration file that names OIDC providers.
+    ipv6_routed: pods keep their IPv6 source address outside the cluster.
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.
     lightweight_nodes: with "fake", allows up to 50,000 nodes, which record only Warning events.
     strict: rejects pods that ask for what this host cannot provide; see host_limitations.
@@ -135,7 +143,11 @@ class Cluster(Members, Embedded):
                  ingress_exclusive_hosts: bool = False,
                  ingress_trusted_proxies: str | Iterable[str] = (),
                  auto_complete: bool = False, pod_rules: str | os.PathLike[str] | None = None,
-                 auto_advance: bool = False, test_api: bool = False):
+                 auto_advance: bool = False, test_api: bool = False,
+                 manifest_dir: str | os.PathLike[str] | None = None,
+                 backup_config: str | os.PathLike[str] | None = None,
+                 authentication_config: str | os.PathLike[str] | None = None,
+                 ipv6_routed: bool = False):
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
@@ -180,6 +192,10 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_pod_rules(
                 options, _text(None if pod_rules is None else os.fsencode(pod_rules)))
             lib.skiff_options_set_auto_advance(options, int(auto_advance))
+            lib.skiff_options_set_manifest_dir(options, _path(manifest_dir))
+            lib.skiff_options_set_backup_config(options, _path(backup_config))
+            lib.skiff_options_set_authentication_config(options, _path(authentication_config))
+            lib.skiff_options_set_ipv6_routed(options, int(ipv6_routed))
             set_member(options, member)
             lib.skiff_options_set_test_api(options, int(test_api))
             set_server_options(options, datastore, encryption_key_file, audit)
