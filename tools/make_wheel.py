@@ -73,7 +73,8 @@ def copy_licences(libraries: list[Path], target: Path) -> None:
     """Copies Debian's copyright file for each library, and the licence texts that they cite."""
     # Code from the packages of these files is compiled into the binaries.
     headers = [Path("/usr/include/boost/version.hpp"), Path("/usr/include/CLI/CLI.hpp"),
-               Path("/usr/share/javascript/chart.js/chart.min.js").resolve()]
+               Path("/usr/share/javascript/chart.js/chart.min.js").resolve(),
+               Path("/usr/share/nodejs/xterm/lib/xterm.js")]
     packages = sorted(set(debian_packages([*libraries, *headers])))
     (target / "common-licenses").mkdir(parents=True)
     shutil.copyfile(ROOT / "LICENSE", target / "LICENSE")

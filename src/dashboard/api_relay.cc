@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "dashboard/browser_policy.h"
 #include "dashboard/managed_fields_filter.h"
+#include "dashboard/manifest_route.h"
 #include "http/websocket_answer.h"
 
 namespace skiff::dashboard {
@@ -95,12 +96,15 @@ bool IsRelayedPath(absl::string_view path) {
   for (const absl::string_view segment : absl::StrSplit(path, '/')) {
     if (segment == "..") return false;
   }
-  return absl::StartsWith(path, "/api/") || absl::StartsWith(path, "/apis/") ||
-         path == "/version" || path == "/skiff/members";
+  return absl::StartsWith(path, "/api/") || absl::StartsWith(path, "/apis/") || path == "/api" ||
+         path == "/apis" || path == kManifestPath || path == "/version" || path == "/skiff/members";
 }
 
 ApiRelay::ApiRelay(client::RestConfig config, http::ClientOptions options, Executor* loop)
-    : config_(std::move(config)), loop_(loop), client_(std::move(options)) {}
+    : config_(std::move(config)),
+      loop_(loop),
+      terminals_(options, loop),
+      client_(std::move(options)) {}
 
 absl::StatusOr<std::unique_ptr<ApiRelay>> ApiRelay::Create(client::RestConfig config,
                                                            Executor* loop) {
@@ -159,7 +163,11 @@ http::ClientRequest ApiRelay::UpstreamRequest(const http::Request& request) cons
 }
 
 void ApiRelay::Forward(std::shared_ptr<http::Exchange> exchange) {
+  if (exchange->request().path == kManifestPath) return AnswerManifest(*exchange);
   http::ClientRequest request = UpstreamRequest(exchange->request());
+  if (TerminalRelay::IsAsked(exchange->request())) {
+    return terminals_.Open(*exchange, std::move(request));
+  }
   std::make_shared<RelayedResponse>(std::move(exchange), &client_)
       ->Run(std::move(request), loop_, config_.server);
 }

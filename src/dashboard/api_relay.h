@@ -14,6 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "base/executor.h"
 #include "client/remote/kubeconfig.h"
+#include "dashboard/terminal_relay.h"
 #include "http/async_client.h"
 #include "http/message.h"
 
@@ -29,7 +30,10 @@ class ApiRelay {
                                                           Executor* loop);
 
   void Forward(std::shared_ptr<http::Exchange> exchange);
-  void Stop() { client_.Stop(); }
+  void Stop() {
+    terminals_.Stop();
+    client_.Stop();
+  }
 
  private:
   ApiRelay(client::RestConfig config, http::ClientOptions options, Executor* loop);
@@ -37,6 +41,7 @@ class ApiRelay {
 
   const client::RestConfig config_;
   Executor* const loop_;
+  TerminalRelay terminals_;
   http::AsyncClient client_;
   http::ClientRequest base_;  // The URL and headers of every request, except for the token.
   bool may_send_token_ = false;

@@ -1,4 +1,4 @@
-// The files of web/ and the chart library, embedded in the binary.
+// The files of web/ and the chart and terminal libraries, embedded in the binary.
 //
 // Threads: any.
 #pragma once

@@ -107,6 +107,14 @@ class Browser:
         actions = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
         self.call("POST", "/actions", {"actions": [{"type": "key", "id": "k", "actions": actions}]})
 
+    def edit(self, old, new):
+        """Waits for `old` in the YAML editor, and replaces it. An empty `old` is the whole text."""
+        eventually(lambda: self.run("""
+            const [editor, [old, text]] = [document.getElementById('editor'), arguments];
+            if (!editor?.value.includes(old)) return false;
+            editor.value = old ? editor.value.replace(old, () => text) : text;
+            return editor.dispatchEvent(new Event('input'))""", old, new))
+
     def graph(self, title):
         """The values that the first line of the graph with this title shows."""
         return self.run("""
@@ -119,6 +127,13 @@ class Browser:
         """Exceptions and policy violations since the last call. HTTP errors are left out."""
         return [entry["message"] for entry in self.call("POST", "/se/log", {"type": "browser"})
                 if entry["level"] == "SEVERE" and entry["source"] != "network"]
+
+    def capture(self, name):
+        """Saves the page in both themes, if the variable SKIFF_SCREENSHOTS names a directory."""
+        for _ in range(2 if "SKIFF_SCREENSHOTS" in os.environ else 0):
+            theme = self.run("document.getElementById('theme').click();"
+                             "return document.documentElement.dataset.theme")
+            self.screenshot(f"{os.environ['SKIFF_SCREENSHOTS']}/{name}-{theme}.png")
 
     def screenshot(self, path):
         pathlib.Path(path).write_bytes(base64.b64decode(self.call("GET", "/screenshot")))

@@ -63,6 +63,7 @@ class AdministratorTest(BrowserTest):
             self.browser.go(page)
             for pattern in patterns:
                 self.browser.see(pattern)
+            self.browser.capture(page.replace("/", "-"))
         self.assertNotIn("login", self.browser.run("return location.href"))
 
     def test_graphs_show_usage_and_autoscalers(self):

@@ -20,7 +20,8 @@ LGPL = {"glibc", "libnl3", "libseccomp", "libxcrypt"}
 WITH_EXCEPTION = {"gcc-12"}
 # Code from the packages of these files is compiled into Skiff's objects.
 EMBEDDED = ("usr/include/boost/version.hpp", "usr/include/CLI/CLI.hpp", "usr/include/stdio.h",
-            "usr/include/c++/12/string", "usr/share/javascript/chart.js/chart.min.js")
+            "usr/include/c++/12/string", "usr/share/javascript/chart.js/chart.min.js",
+            "usr/share/nodejs/xterm/lib/xterm.js")
 PREAMBLE = """Third-party software in the skiff program and in libskiff
 
 Both contain the libraries below. Each is named with its Debian source package, which

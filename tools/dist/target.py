@@ -64,7 +64,7 @@ class Target:
 def development_packages() -> list[str]:
     names = [name for file in ("product.txt", "dist.txt")
              for name in (ROOT / "tools/packages" / file).read_text().split()]
-    return [name for name in names if re.fullmatch(r"libjs-.*|(?!dpkg).*-dev", name)]
+    return [name for name in names if re.fullmatch(r"libjs-.*|node-xterm|(?!dpkg).*-dev", name)]
 
 
 def unpack(packages: list[Path], root: Path) -> None:

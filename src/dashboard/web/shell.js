@@ -15,6 +15,8 @@ import { nodePage, nodesPage } from './views/nodes.js';
 import { overviewPage } from './views/overview.js';
 import { podPage } from './views/pod.js';
 import { podsPage } from './views/pods.js';
+import { queuePage, queuesPage } from './views/queues.js';
+import { createPage, resourcePage, resourcesPage } from './views/resources.js';
 import { searchPage } from './views/search.js';
 import { claimPage, storagePage } from './views/storage.js';
 import { workloadPage } from './views/workload.js';
@@ -52,6 +54,7 @@ const SECTIONS = [
     page: jobsPage,
     details: { jobs: jobPage, cronjobs: cronJobPage },
   },
+  { id: 'queues', title: 'Queues', key: 'q', page: queuesPage, details: { queues: queuePage } },
   {
     id: 'network',
     title: 'Network',
@@ -68,6 +71,8 @@ const SECTIONS = [
   },
   { id: 'events', title: 'Events', key: 'e', page: eventsPage },
   { id: 'members', title: 'Members', key: 'm', page: membersPage },
+  { id: 'resources', title: 'Resources', key: 'r', page: resourcesPage },
+  { id: 'create', title: 'Create', key: 'c', page: createPage },
 ];
 
 function namespaceFilter() {
@@ -172,16 +177,20 @@ function sideBar(current) {
 function content(section, route) {
   if (!section) return empty('There is no such page.');
   // List pages and logs filter themselves. Elsewhere a search covers the whole cluster.
-  const filters = route.name ? route.tab === 'logs' : section.id !== 'overview';
+  // A search must not end a terminal session.
+  const filters = route.name
+    ? ['logs', 'terminal'].includes(route.tab)
+    : !['overview', 'create'].includes(section.id);
   if (state.search.trim() && !filters) return searchPage();
-  return route.name ? section.details[route.page](route) : section.page();
+  return route.name ? (section.details?.[route.page] ?? resourcePage)(route) : section.page(route);
 }
 
 export function shell() {
   const route = currentRoute();
-  const section = SECTIONS.find(one =>
-    route.name ? Object.hasOwn(one.details ?? {}, route.page) : one.id === route.page,
-  );
+  const withId = id => SECTIONS.find(one => one.id === id);
+  const section = route.name
+    ? (SECTIONS.find(one => Object.hasOwn(one.details ?? {}, route.page)) ?? withId('resources'))
+    : withId(route.page);
   document.title = `${route.name || section?.title || 'Not found'} · Skiff`;
   const page = content(section, route);
   const offline = connectionError();
@@ -208,7 +217,7 @@ export function installShortcuts() {
   let previous = '';
   addEventListener('keydown', event => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    if (event.target.closest('input, select, dialog')) return;
+    if (event.target.closest('input, select, textarea, dialog')) return;
     const section = previous === 'g' && SECTIONS.find(one => one.key === event.key);
     previous = event.key;
     if (section) location.hash = `#/${section.id}`;

@@ -27,19 +27,32 @@ export class ApiError extends Error {
 const unreachable = () =>
   new ApiError(0, 'The dashboard server does not answer. Is "skiff dashboard" still running?');
 
+// The request's body is `body` as JSON, or `text`. The result is parsed if JSON is accepted, with
+// `reviver`. Otherwise it is text, or a Blob with the option `blob`.
 export async function request(path, options = {}) {
-  const { method = 'GET', body, type = 'application/json', accept = 'application/json' } = options;
+  const { method = 'GET', type = 'application/json', accept = 'application/json' } = options;
+  const body = options.text ?? JSON.stringify(options.body);
   const headers = { Authorization: `Bearer ${options.token ?? session.token}`, Accept: accept };
   if (body !== undefined) headers['Content-Type'] = type;
-  let response, text;
+  let response, content;
   try {
-    response = await fetch(path, { method, headers, body: JSON.stringify(body) });
-    text = await response.text();
+    response = await fetch(path, { method, headers, body });
+    content = await (options.blob && response.ok ? response.blob() : response.text());
   } catch {
     throw unreachable();
   }
-  if (!response.ok) throw new ApiError(response.status, text);
-  return accept === 'application/json' ? JSON.parse(text) : text;
+  if (!response.ok) throw new ApiError(response.status, content);
+  return accept.startsWith('application/json') ? JSON.parse(content, options.reviver) : content;
+}
+
+export const mergePatch = (path, body) =>
+  request(path, { method: 'PATCH', type: 'application/merge-patch+json', body });
+
+export function openSocket(path) {
+  const url = `${location.origin.replace(/^http/, 'ws')}${path}`;
+  const socket = new WebSocket(url, `session.${session.token}`);
+  socket.binaryType = 'arraybuffer';
+  return socket;
 }
 
 // Calls onLines with the complete lines of a streamed response, and with none when it starts.
@@ -47,8 +60,7 @@ export async function request(path, options = {}) {
 export function streamLines(path, signal, onLines) {
   return new Promise((resolve, reject) => {
     if (signal.aborted) return resolve();
-    const socket = new WebSocket(`ws://${location.host}${path}`, `session.${session.token}`);
-    socket.binaryType = 'arraybuffer';
+    const socket = openSocket(path);
     const decoder = new TextDecoder();
     const close = () => socket.close();
     let status = 0;

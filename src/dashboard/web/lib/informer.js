@@ -29,6 +29,11 @@ export class Informer {
     while (!signal.aborted) {
       try {
         if (!this.#version) await this.#list();
+        if (RESOURCES[this.resource].verbs?.includes('watch') === false) {
+          this.#version = '';
+          await sleep(DENIED_RETRY_MS);
+          continue;
+        }
         await this.#watch(AbortSignal.any([signal, AbortSignal.timeout(RENEW_MS)]));
         await sleep(250);
       } catch (error) {
@@ -44,9 +49,10 @@ export class Informer {
   }
 
   #store(object) {
-    object.kind = RESOURCES[this.resource].kind; // The items of a list have none.
+    const { kind, api } = RESOURCES[this.resource];
+    Object.assign(object, { kind, apiVersion: api }); // The items of a list have neither.
     object.status ??= {};
-    this.#objects.set(object.metadata.uid, object);
+    this.#objects.set(object.metadata.uid ?? object, object);
   }
 
   #replace(objects) {

@@ -1,10 +1,9 @@
-// The status of a pod, and the reason why it is not running.
+// The status of a pod.
 import { quantity, sum } from './format.js';
 import { conditionOf } from './resources.js';
 import { memoize } from './sources.js';
 
 const STARTING = ['Pending', 'ContainerCreating', 'PodInitializing', 'SchedulingGated'];
-const PREEMPTION_DETAILS = / (no new claims to deallocate, )?preemption: .*/;
 
 const isSidecar = container => container.restartPolicy === 'Always';
 
@@ -71,35 +70,3 @@ export const podSummary = memoize(pod => {
     memory: requested('memory'),
   };
 });
-
-// One or two sentences on why the pod is pending, failing or not ready. Empty if it is healthy.
-export function podProblem(pod) {
-  const { text, tone } = podSummary(pod);
-  if (tone === 'good' || tone === 'idle') return '';
-  if (pod.status.message) return pod.status.message;
-  if (pod.spec.schedulingGates?.length) {
-    const gates = pod.spec.schedulingGates.map(gate => gate.name).join(', ');
-    return `It waits for the removal of its scheduling gates: ${gates}.`;
-  }
-  if (!pod.spec.nodeName) {
-    // The rest of the message, about preemption, is in the pod's conditions.
-    return (
-      conditionOf(pod, 'PodScheduled')?.message?.replace(PREEMPTION_DETAILS, '') ??
-      `The scheduler "${pod.spec.schedulerName}" has not looked at it yet.`
-    );
-  }
-  const statuses = [
-    ...(pod.status.initContainerStatuses ?? []),
-    ...(pod.status.containerStatuses ?? []),
-  ];
-  for (const { name, state: { waiting, terminated } = {} } of statuses) {
-    if (waiting?.message) return `Container ${name}: ${waiting.message}`;
-    if (terminated?.exitCode) {
-      const { exitCode, message = '' } = terminated;
-      return `Container ${name} exited with code ${exitCode}. ${message}`;
-    }
-  }
-  if (text.startsWith('Init:')) return 'Its init containers have not finished.';
-  if (text === 'Running') return conditionOf(pod, 'Ready')?.message ?? 'It is not ready.';
-  return `Node ${pod.spec.nodeName} has not started its containers yet.`;
-}

@@ -1,10 +1,14 @@
-// The resources that the dashboard shows, and their URLs.
+// The resources that the dashboard shows, and their URLs. Discovery adds the others to RESOURCES,
+// as PLURAL.GROUP.
 
 export const RESOURCES = {
   namespaces: { kind: 'Namespace', api: 'v1', global: true },
   nodes: { kind: 'Node', api: 'v1', global: true },
   pods: { kind: 'Pod', api: 'v1' },
   events: { kind: 'Event', api: 'v1' },
+  configmaps: { kind: 'ConfigMap', api: 'v1' },
+  secrets: { kind: 'Secret', api: 'v1' },
+  serviceaccounts: { kind: 'ServiceAccount', api: 'v1' },
   services: { kind: 'Service', api: 'v1' },
   persistentvolumeclaims: { kind: 'PersistentVolumeClaim', api: 'v1' },
   replicationcontrollers: { kind: 'ReplicationController', api: 'v1' },
@@ -20,25 +24,46 @@ export const RESOURCES = {
   endpointslices: { kind: 'EndpointSlice', api: 'discovery.k8s.io/v1' },
 };
 
-const BY_KIND = new Map(Object.entries(RESOURCES).map(([name, { kind }]) => [kind, name]));
-const WITHOUT_PAGE = ['namespaces', 'events', 'controllerrevisions', 'endpointslices'];
+export const groupOf = api => (api.includes('/') ? api.split('/')[0] : '');
+export const findResource = key => (Object.hasOwn(RESOURCES, key) ? RESOURCES[key] : undefined);
 
-export const resourceOf = kind => BY_KIND.get(kind);
-
-export function apiPath(resource, namespace, name) {
-  const { api, global } = RESOURCES[resource];
-  const scope = namespace && !global ? `/namespaces/${encodeURIComponent(namespace)}` : '';
-  const tail = name ? `/${encodeURIComponent(name)}` : '';
-  return `${api === 'v1' ? '/api' : '/apis'}/${api}${scope}/${resource}${tail}`;
+const BY_KIND = new Map();
+for (const [key, resource] of Object.entries(RESOURCES)) {
+  resource.plural = key;
+  BY_KIND.set(resource.kind, key).set(`${resource.kind}.${groupOf(resource.api)}`, key);
 }
 
-export const objectPath = ({ kind, metadata }) =>
-  apiPath(resourceOf(kind), metadata.namespace, metadata.name);
+// Returns the resource's key in RESOURCES.
+export function registerResource(resource) {
+  const { kind, group, plural } = resource;
+  const known = BY_KIND.get(`${kind}.${group}`);
+  if (known && BY_KIND.get(kind) === known) return known; // Its view expects the version above.
+  const key = group ? `${plural}.${group}` : plural;
+  RESOURCES[key] = resource;
+  BY_KIND.set(`${kind}.${group}`, key);
+  return key;
+}
 
-// The address of an object's page, or null if the kind has none.
-export function pageOf(kind, namespace, name) {
-  const resource = resourceOf(kind);
-  if (!resource || WITHOUT_PAGE.includes(resource)) return null;
+// Without an apiVersion, only the kinds above are found.
+export const resourceOf = (kind, apiVersion) =>
+  BY_KIND.get(apiVersion ? `${kind}.${groupOf(apiVersion)}` : kind);
+
+export function resourcePath({ api, global, plural }, namespace, name) {
+  const scope = namespace && !global ? `/namespaces/${encodeURIComponent(namespace)}` : '';
+  const tail = name ? `/${encodeURIComponent(name)}` : '';
+  return `${api === 'v1' ? '/api' : '/apis'}/${api}${scope}/${plural}${tail}`;
+}
+
+export const apiPath = (resource, namespace, name) =>
+  resourcePath(RESOURCES[resource], namespace, name);
+
+export const objectPath = ({ apiVersion, kind, metadata }) =>
+  apiPath(resourceOf(kind, apiVersion), metadata.namespace, metadata.name);
+
+// The address of an object's page, or null if the kind is unknown.
+export function pageOf(kind, namespace, name, apiVersion) {
+  const resource = resourceOf(kind, apiVersion);
+  if (!resource) return null;
   const scope = RESOURCES[resource].global ? '-' : namespace;
   return `#/${resource}/${encodeURIComponent(scope)}/${encodeURIComponent(name)}`;
 }

@@ -3,7 +3,7 @@
 import { request, sleep } from './api.js';
 import { Informer } from './informer.js';
 import { renderSoon } from './render.js';
-import { RESOURCES } from './resources.js';
+import { groupOf, RESOURCES } from './resources.js';
 import { state } from './state.js';
 
 const LINGER_MS = 30000;
@@ -66,9 +66,9 @@ export function poll(path, intervalMs, options) {
 }
 
 // False only if the API server has said that the user may not do this.
-export function may(verb, resource, namespace, subresource = '', name = '') {
-  const { api } = RESOURCES[resource];
-  const group = api.includes('/') ? api.split('/')[0] : '';
+export function may(verb, key, namespace, subresource = '', name = '') {
+  const { api, plural: resource } = RESOURCES[key];
+  const group = groupOf(api);
   const body = {
     apiVersion: 'authorization.k8s.io/v1',
     kind: 'SelfSubjectAccessReview',

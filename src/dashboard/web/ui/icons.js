@@ -14,6 +14,9 @@ const PATHS = {
   members:
     'M12 3a3 3 0 100 6 3 3 0 000-6zM5 15a3 3 0 100 6 3 3 0 000-6zM19 15a3 3 0 100 6 3 3 0 ' +
     '000-6zM10 9l-3.5 6M14 9l3.5 6M8 18h8',
+  queues: 'M4 6h16M4 12h11M4 18h6',
+  resources: 'M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z',
+  create: 'M12 5v14M5 12h14',
   search: 'M11 4a7 7 0 100 14 7 7 0 000-14zM16 16l5 5',
   dark: 'M20 14A8.5 8.5 0 0110 4a8.5 8.5 0 1010 10z',
   light:

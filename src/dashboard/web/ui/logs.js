@@ -1,9 +1,10 @@
 // The live log of a container.
-import { sleep, streamLines } from '../lib/api.js';
+import { request, sleep, streamLines } from '../lib/api.js';
 import { render, renderSoon } from '../lib/render.js';
 import { objectPath } from '../lib/resources.js';
 import { use } from '../lib/sources.js';
 import { state } from '../lib/state.js';
+import { toast } from './dialog.js';
 import { h } from './dom.js';
 import { notice } from './parts.js';
 
@@ -67,7 +68,22 @@ const following = {
   },
 };
 
-function controls(names) {
+// Saves the whole log, not only the lines that the view keeps.
+async function download(pod) {
+  const { container, previous, timestamps } = choice;
+  const query = new URLSearchParams({ container, previous, timestamps });
+  try {
+    const blob = await request(`${objectPath(pod)}/log?${query}`, { accept: '*/*', blob: true });
+    const href = URL.createObjectURL(blob);
+    const name = `${pod.metadata.name}-${container}${previous ? '-previous' : ''}.log`;
+    Object.assign(document.createElement('a'), { href, download: name }).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60000);
+  } catch (error) {
+    toast(`Cannot download the log: ${error.message}`);
+  }
+}
+
+function controls(pod, names) {
   const set = (name, value) => {
     choice[name] = value;
     render();
@@ -96,6 +112,7 @@ function controls(names) {
     toggle('timestamps', 'Timestamps'),
     toggle('previous', 'Previous run'),
     h('span.muted', 'The search box filters the lines.'),
+    h('button', { id: 'download', onclick: () => download(pod) }, 'Download'),
   );
 }
 
@@ -142,7 +159,7 @@ export function logViewer(pod) {
   const blank = wanted ? 'No lines match the search.' : 'The log is empty.';
   return h(
     'section.card',
-    controls(names),
+    controls(pod, names),
     log.error &&
       notice(log.error.status === 403 ? 'idle' : 'warn', 'Cannot read the log.', log.error.message),
     h(

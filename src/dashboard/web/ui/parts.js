@@ -23,8 +23,8 @@ export const card = (title, ...children) => h('section.card', title && h('h2', t
 export const scopeText = () =>
   state.namespace ? `in the namespace ${state.namespace}` : 'in all namespaces';
 
-export function link(kind, namespace, name, text = name) {
-  const href = pageOf(kind, namespace, name);
+export function link(kind, namespace, name, text = name, apiVersion) {
+  const href = pageOf(kind, namespace, name, apiVersion);
   return href ? h('a', { href }, text) : text;
 }
 

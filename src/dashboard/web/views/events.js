@@ -1,16 +1,11 @@
 // Events, newest first.
 import { ago } from '../lib/format.js';
+import { eventTime } from '../lib/pod_problems.js';
 import { watch } from '../lib/sources.js';
 import { searched } from '../lib/state.js';
 import { h } from '../ui/dom.js';
 import { badge, card, heading, link, scopeText } from '../ui/parts.js';
 import { table } from '../ui/table.js';
-
-export const eventTime = event =>
-  event.series?.lastObservedTime ??
-  event.lastTimestamp ??
-  event.eventTime ??
-  event.metadata.creationTimestamp;
 
 export function eventTable({ id, source, rows, showObject = true, noun = 'events', pageSize }) {
   const repeats = event => event.series?.count ?? event.count ?? 1;
@@ -32,9 +27,9 @@ export function eventTable({ id, source, rows, showObject = true, noun = 'events
         title: 'Object',
         class: 'name',
         sort: event => event.involvedObject.name ?? '',
-        cell: ({ involvedObject: { kind, namespace, name } }) => [
+        cell: ({ involvedObject: { apiVersion, kind, namespace, name } }) => [
           h('span.muted', `${kind} `),
-          link(kind, namespace, name),
+          link(kind, namespace, name, name, apiVersion),
         ],
       },
       { title: 'Message', class: 'wrap', cell: event => event.message },

@@ -1,19 +1,41 @@
 // Jobs and CronJobs.
 import { ago, duration } from '../lib/format.js';
-import { conditionOf, isOwnedBy, selectorText } from '../lib/resources.js';
-import { watch } from '../lib/sources.js';
+import { apiPath, conditionOf, isOwnedBy, selectorText } from '../lib/resources.js';
+import { poll, watch } from '../lib/sources.js';
 import { searched } from '../lib/state.js';
 import { imagesOf } from '../lib/workloads.js';
 import { conditionsCard, detailPage, detailsCard } from '../ui/detail.js';
+import { h } from '../ui/dom.js';
 import { badge, card, chips, heading, notice, progress, scopeText } from '../ui/parts.js';
 import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
+import { cronJobButtons, hasEnded, jobButtons, queueOf } from './job_actions.js';
 import { selectedPodsCard } from './pods.js';
 
-function jobStatus(job) {
+// The source of a queue's QueueStatus. With `job`, the status has that Job's position.
+export function queueReport(namespace, queue, job) {
+  const query = new URLSearchParams({ skiffQueue: queue, ...(job && { skiffJob: job }) });
+  return poll(`${apiPath('jobs', namespace)}?${query}`, 2000);
+}
+
+export const queueLink = (namespace, queue) =>
+  h('a', { href: `#/queues/${namespace}/${encodeURIComponent(queue)}` }, queue);
+
+function queueFacts(job) {
+  const { namespace, name } = job.metadata;
+  const queue = queueOf(job);
+  if (!queue) return [];
+  const waits = job.spec.suspend && !hasEnded(job);
+  return [
+    ['Queue', queueLink(namespace, queue)],
+    ['Position', (waits && queueReport(namespace, queue, name).value?.position) || null],
+  ];
+}
+
+export function jobStatus(job) {
   const holds = type => conditionOf(job, type)?.status === 'True';
   if (holds('Complete')) return { text: 'Complete', tone: 'good' };
   if (holds('Failed')) return { text: 'Failed', tone: 'bad' };
-  if (job.spec.suspend) return { text: 'Suspended', tone: 'idle' };
+  if (job.spec.suspend) return { text: queueOf(job) ? 'Queued' : 'Suspended', tone: 'idle' };
   return job.status.ready ? { text: 'Running', tone: 'blue' } : { text: 'Pending', tone: 'warn' };
 }
 
@@ -80,12 +102,14 @@ export function jobsPage() {
 export const jobPage = route =>
   detailPage(route, {
     status: jobStatus,
+    actions: jobButtons,
     summary: job => [
       jobStatus(job).tone === 'bad' &&
         notice('bad', 'The Job failed.', conditionOf(job, 'Failed').message),
       detailsCard(
         job,
         ['Completions', completions(job)],
+        ...queueFacts(job),
         ['Parallelism', job.spec.parallelism],
         ['Duration', runTime(job)],
         ['Images', chips(imagesOf(job))],
@@ -98,6 +122,7 @@ export const jobPage = route =>
 export const cronJobPage = route =>
   detailPage(route, {
     status: cronStatus,
+    actions: cronJobButtons,
     summary: cronJob => {
       const { spec, status, metadata } = cronJob;
       const jobs = watch('jobs', metadata.namespace);

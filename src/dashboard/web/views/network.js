@@ -8,6 +8,8 @@ import { badge, card, chips, heading, labelChips, link, scopeText } from '../ui/
 import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
 import { selectedPodsCard } from './pods.js';
 
+const clusterAddresses = ({ spec }) => spec.clusterIPs ?? (spec.clusterIP ? [spec.clusterIP] : []);
+
 const portsOf = ({ spec }) =>
   chips(
     spec.ports?.map(
@@ -22,18 +24,21 @@ function externalAddresses({ spec, status }) {
 }
 
 const readyByService = memoize(slices => {
-  const counts = new Map();
+  // A dual-stack Service has each pod in a slice of either family.
+  const ready = new Map();
   for (const { metadata, endpoints } of slices) {
     const key = `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
-    const ready = (endpoints ?? []).filter(one => one.conditions?.ready !== false).length;
-    counts.set(key, (counts.get(key) ?? 0) + ready);
+    if (!ready.has(key)) ready.set(key, new Set());
+    for (const { conditions, targetRef, addresses } of endpoints ?? []) {
+      if (conditions?.ready !== false) ready.get(key).add(targetRef?.uid ?? addresses[0]);
+    }
   }
-  return counts;
+  return ready;
 });
 
 function endpointsBadge({ metadata, spec }, slices) {
   if (slices.loading || slices.error || spec.type === 'ExternalName') return null;
-  const ready = readyByService(slices.items).get(`${metadata.namespace}/${metadata.name}`);
+  const ready = readyByService(slices.items).get(`${metadata.namespace}/${metadata.name}`)?.size;
   if (!ready && !spec.selector) return null; // Skiff's DNS, for one, needs no endpoints.
   return badge(
     ready ? { text: `${ready} ready`, tone: 'good' } : { text: 'None ready', tone: 'warn' },
@@ -69,12 +74,12 @@ export function serviceTable(pageSize = 25) {
     noun: 'Services',
     sources: [source],
     pageSize,
-    rows: searched(source.items, ({ spec }) => `${spec.type} ${spec.clusterIP}`),
+    rows: searched(source.items, one => `${one.spec.type} ${clusterAddresses(one).join(' ')}`),
     columns: [
       nameColumn,
       namespaceColumn,
       { title: 'Type', cell: one => one.spec.type, sort: one => one.spec.type },
-      { title: 'Cluster IP', cell: one => one.spec.clusterIP },
+      { title: 'Cluster IP', cell: one => clusterAddresses(one).map(ip => h('div', ip)) },
       { title: 'External', cell: externalAddresses },
       { title: 'Ports', cell: portsOf },
       { title: 'Endpoints', cell: one => endpointsBadge(one, slices) },
@@ -120,7 +125,7 @@ export const servicePage = route =>
         detailsCard(
           service,
           ['Type', spec.type],
-          ['Cluster IP', spec.clusterIP],
+          ['Cluster IPs', chips(clusterAddresses(service))],
           ['External', externalAddresses(service)],
           ['Ports', portsOf(service)],
           ['Endpoints', endpointsBadge(service, watch('endpointslices', namespace))],

@@ -10,6 +10,7 @@ import { conditionsCard, detailPage, detailsCard } from '../ui/detail.js';
 import { h } from '../ui/dom.js';
 import { badge, bar, card, chips, empty, heading, objectLink, sourceErrors } from '../ui/parts.js';
 import { paginate, sortBy } from '../ui/table.js';
+import { nodeButtons } from './node_actions.js';
 import { podTable } from './pods.js';
 
 const NAMED_PODS = 8; // A node with more pods shows a square for each.
@@ -33,7 +34,11 @@ export const allocatable = nodes => ({
   memory: sum(nodes, node => quantity(node.status.allocatable?.memory)),
 });
 
-const addressOf = node => node.status.addresses?.find(one => one.type === 'InternalIP')?.address;
+const addressOf = node =>
+  node.status.addresses
+    ?.filter(one => one.type === 'InternalIP')
+    .map(one => one.address)
+    .join(', ');
 
 const podsByNode = memoize(pods => {
   const groups = new Map();
@@ -78,18 +83,16 @@ function podMap(pods) {
   // The squares are no tab stops; the node's page lists the same pods.
   return h(
     'div.pod-squares',
-    sorted
-      .slice(0, MAX_SQUARES)
-      .map(pod =>
-        h('a', {
-          key: pod.metadata.uid,
-          href: hrefOf(pod),
-          class: podSummary(pod).tone,
-          tabindex: -1,
-          title: titleOf(pod),
-          'aria-label': titleOf(pod),
-        }),
-      ),
+    sorted.slice(0, MAX_SQUARES).map(pod =>
+      h('a', {
+        key: pod.metadata.uid,
+        href: hrefOf(pod),
+        class: podSummary(pod).tone,
+        tabindex: -1,
+        title: titleOf(pod),
+        'aria-label': titleOf(pod),
+      }),
+    ),
     pods.length > MAX_SQUARES && h('span.muted', `+${number(pods.length - MAX_SQUARES)}`),
   );
 }
@@ -161,7 +164,7 @@ function summary(node) {
     detailsCard(
       node,
       ['Address', addressOf(node)],
-      ['Pod CIDR', spec.podCIDR],
+      ['Pod CIDR', spec.podCIDRs?.join(', ') ?? spec.podCIDR],
       [
         'Requested by these pods',
         !pods.loading &&
@@ -178,4 +181,5 @@ function summary(node) {
   ];
 }
 
-export const nodePage = route => detailPage(route, { status: nodeStatus, summary });
+export const nodePage = route =>
+  detailPage(route, { status: nodeStatus, actions: nodeButtons, summary });

@@ -1,11 +1,13 @@
 // The first page: counts, usage, autoscalers, and what needs attention.
 import { number, sum } from '../lib/format.js';
-import { isFinished, podProblem, podSummary } from '../lib/pods.js';
+import { podProblems } from '../lib/pod_problems.js';
+import { isFinished, podSummary } from '../lib/pods.js';
 import { watch } from '../lib/sources.js';
 import { state } from '../lib/state.js';
 import { nodeUsage, podUsage } from '../lib/usage.js';
 import { watchWorkloads, workloadSummary } from '../lib/workloads.js';
 import { usageGraphs } from '../ui/chart.js';
+import { eventsOf } from '../ui/detail.js';
 import { h } from '../ui/dom.js';
 import { badge, bar, card, heading, scopeText } from '../ui/parts.js';
 import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
@@ -49,6 +51,7 @@ function graphs(nodes, pods) {
 }
 
 function attentionCard(pods) {
+  const why = pod => podProblems(pod, eventsOf(pod)).join(' ');
   const rows = pods.filter(pod => ['warn', 'bad'].includes(podSummary(pod).tone));
   return (
     rows.length > 0 &&
@@ -63,7 +66,7 @@ function attentionCard(pods) {
           nameColumn,
           namespaceColumn,
           { title: 'Status', cell: pod => badge(podSummary(pod)) },
-          { title: 'Why', class: 'wrap', cell: podProblem },
+          { title: 'Why', class: 'wrap', cell: why },
           ageColumn,
         ],
       }),

@@ -1,35 +1,32 @@
 // One pod: why it is not running, its usage, containers and logs.
-import { request } from '../lib/api.js';
 import { ago } from '../lib/format.js';
-import { podProblem, podSummary } from '../lib/pods.js';
-import { controllerOf, objectPath, selectorText } from '../lib/resources.js';
-import { may } from '../lib/sources.js';
+import { podProblems } from '../lib/pod_problems.js';
+import { podSummary } from '../lib/pods.js';
+import { selectorText } from '../lib/resources.js';
 import { podUsage } from '../lib/usage.js';
 import { usageGraphs } from '../ui/chart.js';
-import { conditionsCard, detailPage, detailsCard, watchEventsOf } from '../ui/detail.js';
-import { actionButton, confirmAction } from '../ui/dialog.js';
+import { conditionsCard, detailPage, detailsCard, eventsOf } from '../ui/detail.js';
 import { h } from '../ui/dom.js';
 import { logViewer } from '../ui/logs.js';
-import { badge, card, link, notice } from '../ui/parts.js';
-import { sortBy, table } from '../ui/table.js';
-import { eventTime } from './events.js';
+import { badge, card, chips, link, notice } from '../ui/parts.js';
+import { table } from '../ui/table.js';
+import { terminalTab } from '../ui/terminal.js';
+import { containersTab } from './pod_containers.js';
+import { podAddresses } from './pods.js';
 
-// Some causes, such as a volume that cannot be mounted, appear only in events.
 function problemNotice(pod) {
-  const problem = podProblem(pod);
-  if (!problem) return null;
-  const warnings = watchEventsOf(pod).items.filter(
-    event => event.type === 'Warning' && event.involvedObject.uid === pod.metadata.uid,
-  );
-  const latest = sortBy(warnings, event => -Date.parse(eventTime(event)))[0]?.message;
+  const { tone } = podSummary(pod);
+  if (tone === 'good' || tone === 'idle') return null;
   const pending = pod.status.phase === 'Pending';
-  return notice(podSummary(pod).tone, `Why this pod is ${pending ? 'pending' : 'not healthy'}`, [
-    h('div', problem),
-    latest &&
-      !problem.includes(latest) &&
-      !latest.includes(problem) &&
-      h('div', `Latest warning: ${latest}`),
-  ]);
+  return h(
+    'div',
+    { id: 'problem' },
+    notice(
+      tone,
+      `Why this pod is ${pending ? 'pending' : 'not healthy'}`,
+      podProblems(pod, eventsOf(pod)).map(text => h('div', text)),
+    ),
+  );
 }
 
 function stateOf(status) {
@@ -52,7 +49,9 @@ function containersCard({ spec, status }) {
       .join(', ');
   const lastExit = ({ status: run }) => {
     const end = run?.state?.terminated ?? run?.lastState?.terminated;
-    return end && `Code ${end.exitCode}, ${ago(end.finishedAt)}`;
+    if (!end) return null;
+    const cause = end.reason === 'OOMKilled' ? 'Out of memory' : `Code ${end.exitCode}`;
+    return `${cause}, ${ago(end.finishedAt)}`;
   };
   return card(
     'Containers',
@@ -89,41 +88,22 @@ function summary(pod) {
     detailsCard(
       pod,
       ['Node', spec.nodeName && link('Node', '', spec.nodeName)],
-      ['IP address', status.podIP],
+      ['IP addresses', chips(podAddresses(pod))],
       ['QoS class', status.qosClass],
-      ['Service account', spec.serviceAccountName],
+      [
+        'Service account',
+        spec.serviceAccountName &&
+          link('ServiceAccount', metadata.namespace, spec.serviceAccountName),
+      ],
     ),
     containersCard(pod),
     conditionsCard(pod),
   ];
 }
 
-function deleteButton(pod) {
-  const { namespace, name, uid } = pod.metadata;
-  const owner = controllerOf(pod);
-  const obstacle =
-    !may('delete', 'pods', namespace, '', name) && 'You do not have permission to delete this pod.';
-  return actionButton('Delete', `Delete ${name}`, obstacle, () =>
-    confirmAction({
-      title: `Delete ${name}`,
-      action: 'Delete',
-      danger: true,
-      body: h(
-        'p',
-        owner ? `Its ${owner.kind} may create a replacement.` : 'Nothing will replace it.',
-      ),
-      run: async () => {
-        await request(objectPath(pod), { method: 'DELETE', body: { preconditions: { uid } } });
-        return `Deleting ${name}.`;
-      },
-    }),
-  );
-}
-
 export const podPage = route =>
   detailPage(route, {
     status: podSummary,
-    actions: deleteButton,
     summary,
-    tabs: { Logs: logViewer },
+    tabs: { Containers: containersTab, Logs: logViewer, Terminal: terminalTab },
   });

@@ -1,6 +1,7 @@
 // The list of pods, and the table that other pages show their pods in.
 import { bytes, cores, count } from '../lib/format.js';
-import { podProblem, podSummary } from '../lib/pods.js';
+import { podProblem } from '../lib/pod_problems.js';
+import { podSummary } from '../lib/pods.js';
 import { watch } from '../lib/sources.js';
 import { searched } from '../lib/state.js';
 import { podUsage, whyNoUsage } from '../lib/usage.js';
@@ -8,12 +9,15 @@ import { h } from '../ui/dom.js';
 import { badge, card, heading, link, scopeText } from '../ui/parts.js';
 import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
 
+export const podAddresses = ({ status }) =>
+  status.podIPs?.map(one => one.ip) ?? (status.podIP ? [status.podIP] : []);
+
 export const searchedPods = pods =>
   searched(
     pods,
     pod =>
       `${podSummary(pod).text} ${pod.status.phase} ${pod.spec.nodeName ?? ''} ` +
-      `${pod.status.podIP ?? ''}`,
+      `${podAddresses(pod).join(' ')}`,
   );
 
 // `hide` is the title of a column that would say the same in every row.
