@@ -6,7 +6,7 @@ import unittest
 
 import browser
 from browser import ENTER, Browser
-from support import image, require
+from support import image
 from support.home import Home
 from support.hosts import eventually
 
@@ -183,5 +183,4 @@ class PodsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    require(root=True)
     browser.main()
