@@ -135,6 +135,21 @@ class ActionsTest(unittest.TestCase):
         self.browser.see("This ConfigMap does not exist")
         self.assertIn("a: unsaved", self.text())
 
+    def test_a_failing_workload_names_the_cause_and_is_repaired_while_its_status_changes(self):
+        labels = {"app": "db"}
+        self.cluster.apply(manifest("apps/v1", "Deployment", "db", spec={
+            "selector": {"matchLabels": labels}, "template": {"spec": POD, "metadata": {
+                "labels": labels, "annotations": {"fake.skiff.dev/start-error": "no disk"}}}}))
+        self.addCleanup(self.cluster.ok, "delete", "deployment/db")
+        self.browser.go("deployments/default/db")
+        self.browser.see(r"Pod db-[\w-]+: Container main could not start: no disk", ".notice")
+        self.browser.go("deployments/default/db/edit")
+        self.browser.edit("start-error: no disk", "output: ready")
+        self.review(r"\+ fake.skiff.dev/output: ready", ".diff")
+        self.cluster.ok("scale", "deployment/db", "--replicas", "2")
+        self.browser.click("#apply")
+        self.browser.see("Ready / desired 2/2")
+
     def test_apply_shows_the_conflict_with_another_manager(self):
         self.cluster.apply(manifest("v1", "ConfigMap", "shared", data={"a": "theirs"}))
         self.browser.go("create")

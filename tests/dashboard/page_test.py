@@ -1,5 +1,6 @@
 """The dashboard in headless Chromium, on a cluster of simulated pods."""
 
+import json
 import unittest
 
 import browser
@@ -44,13 +45,16 @@ class AdministratorTest(BrowserTest):
             "nodes/-/node-1": [r"agent-\w+ kube-system Running"],
             "workloads": ["web shop Deployment Ready 3/3", "agent kube-system DaemonSet Ready 3/3"],
             "statefulsets/shop/db": ["db-0 Running 1/1"],
+            "pods": ["db-0 shop Running 1/1"],
+            "autoscalers": ["scales Deployment api"],
             "pods/shop/trainer": ["Why this pod is pending .*Insufficient cpu"],
             "pods/shop/trainer/events": ["FailedScheduling"],
             "pods/shop/trainer/yaml": ["kind: Pod .* name: trainer"],
             "pods/shop/gone": ["This Pod does not exist"],
             "horizontalpodautoscalers/shop/api": ["scales Deployment api", "between 2 and 8"],
             "jobs": ["migrate shop Complete 1/1", "import shop Failed 0/1", "report shop Sched"],
-            "jobs/shop/import": ["The Job failed", r"import-\w+ Error"],
+            "jobs/shop/import": [r"The Job failed. Pod import-\w+: .* exited with code 3",
+                                 r"import-\w+ Error"],
             "cronjobs/shop/report": ["No Jobs"],
             "network": ["web shop NodePort .* 3 ready", "shop.example.com/api → api:8080"],
             "services/shop/api": [r"api-[\w-]+ Running"],
@@ -176,6 +180,34 @@ class SessionTest(BrowserTest):
             self.browser.click("a[href='#/members']")
             self.browser.see(r"^a \(this server\) Leader Active 127.0.0.1:2380", "tr")
             self.browser.see("^b Learner Unreachable 127.0.0.1:2381", "tr")
+
+    def test_both_addresses_of_a_dual_stack_pod_and_service_are_shown(self):
+        metadata = {"name": "web", "namespace": "default", "uid": "1",
+                    "labels": {"kubernetes.io/service-name": "web"}}
+        addresses = ["10.0.0.5", "fd00::5"]
+        lists = {
+            "pods": [{"spec": {"containers": []},
+                      "status": {"podIPs": [{"ip": one} for one in addresses]}}],
+            "services": [{"spec": {"clusterIPs": ["10.96.0.7", "fd01::7"]}}],
+            "endpointslices": [{"metadata": metadata | {"uid": one},
+                                "endpoints": [{"addresses": [one], "targetRef": {"uid": "1"}}]}
+                               for one in addresses]}
+
+        def respond(path):
+            items = lists.get(path.split("?")[0].split("/")[-1], [])
+            return 200, {"Content-Type": "application/json"}, json.dumps({
+                "metadata": {"resourceVersion": "1"},
+                "items": [{"metadata": metadata} | item for item in items]})
+
+        server = self.cluster.http_server(respond)
+        self.browser.open(self.cluster.dashboard("--server", f"http://{server.address}").link)
+        self.browser.see("Overview")
+        for page, pattern in (("pods/default/web", "10.0.0.5 fd00::5"),
+                              ("services/default/web", "10.96.0.7 fd01::7"),
+                              ("network", "10.96.0.7 fd01::7 .* 1 ready")):
+            self.browser.go(page)
+            self.browser.see(pattern)
+        self.browser.capture("dual-stack")
 
     def test_the_page_recovers_when_the_cluster_restarts(self):
         with DemoCluster("--data-dir", "data", manifest=None) as cluster:

@@ -146,8 +146,9 @@ class PodsTest(unittest.TestCase):
         self.browser.go("pods/default/shell/terminal")
         self.connect()
         self.browser.press(
-            r"busybox seq 20000; echo -e '\033[32m'$MODE'\303\251\033[0m' gp" + ENTER)
-        self.await_output("20000\nfasté gp")
+            r"busybox seq 6000; echo -e '\033[38;2;0;200;0m'$MODE'\303\251\033[0m' gp"
+            + ENTER)
+        self.await_output("6000\nfasté gp")
         self.browser.capture("terminal")
         before = self.terminal("terminal.cols")
         self.browser.resize(1000, 700)
@@ -156,6 +157,8 @@ class PodsTest(unittest.TestCase):
         self.browser.press("while sleep 0.1; do stty size; done" + ENTER)
         self.await_output(self.terminal("`${terminal.rows} ${terminal.cols}`"))
         self.connect()
+        # The first shell ends with its connection.
+        eventually(lambda: self.home.ok("exec", "shell", "--", "ps").count(" sh\n"), 1)
         self.browser.press("exit 7" + ENTER)
         self.browser.see("Exited with code 7", "#terminal-status")
         self.browser.click("#command")

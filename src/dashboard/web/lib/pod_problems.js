@@ -1,10 +1,11 @@
 // The cause of a pod's trouble, in words. A back-off is a consequence, so it is never given as one.
-import { count } from './format.js';
 import { podSummary } from './pods.js';
 import { conditionOf } from './resources.js';
 
 const PREEMPTION_DETAILS = / (no new claims to deallocate, )?preemption: .*/;
 const PULL_PREFIX = /^(Back-off pulling image "[^"]*"(: )?)?(ErrImagePull: )?/;
+const PULL_WRAPPING =
+  /rpc error: code = \w+ desc = |failed to (pull and unpack image|resolve reference) "[^"]*": /g;
 const PULL_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'];
 const WAITING_FOR_OTHERS = ['ContainerCreating', 'PodInitializing'];
 const EXIT_CODES = {
@@ -70,7 +71,7 @@ function whyWaiting(container, { reason, message = '' }, events) {
   if (PULL_REASONS.includes(reason)) {
     const failure = events.find(one => one.message?.startsWith('Failed to pull image'))?.message;
     const detail = message.replace(PULL_PREFIX, '') || failure?.replace(/^[^"]*"[^"]*": /, '');
-    return because(`cannot get its image ${container.image}`, detail);
+    return because(`cannot get its image ${container.image}`, detail?.replace(PULL_WRAPPING, ''));
   }
   if (reason === 'CreateContainerConfigError') return because('cannot be configured', message);
   return because('cannot start', message || reason);
@@ -90,8 +91,8 @@ function whyUnready(container, status, events) {
 function containerProblem(pod, container, status, init, events) {
   const { running, waiting, terminated } = status.state ?? {};
   const last = status.lastState?.terminated;
-  const restarts =
-    status.restartCount > 0 ? ` It has restarted ${count(status.restartCount, 'time')}.` : '';
+  const times = status.restartCount === 1 ? 'once' : `${status.restartCount} times`;
+  const restarts = status.restartCount > 0 ? ` It has restarted ${times}.` : '';
   const ended = end => whyEnded(container, end, events) + restarts;
   const runsOnce = init && container.restartPolicy !== 'Always';
   if (terminated) {

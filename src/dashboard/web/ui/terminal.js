@@ -10,6 +10,7 @@ import { badge, notice } from './parts.js';
 
 const [STDIN, STDOUT, STDERR, REPORT, RESIZE] = [0, 1, 2, 3, 4]; // The channels of the protocol.
 const MAX_MESSAGE_BYTES = 32768;
+const MAX_PENDING = 2 ** 20; // Characters; more than the terminal's history usually holds.
 const SHELL = [
   'sh',
   '-c',
@@ -25,6 +26,8 @@ class Session {
   #terminal = null;
   #observer = null;
   #closed = false;
+  #pending = '';
+  #timer = null;
 
   async start(element, path) {
     const terminal = await openTerminal(element, text => this.#send(STDIN, text));
@@ -48,10 +51,22 @@ class Session {
       } else if (httpStatus !== 101) report += text(0);
       else if (bytes[0] === REPORT) report += text(1);
       else if (bytes[0] === STDOUT || bytes[0] === STDERR) {
-        terminal.write(decoder.decode(bytes.subarray(1), { stream: true }));
+        this.#write(decoder.decode(bytes.subarray(1), { stream: true }));
       }
     };
     this.#socket.onclose = () => this.#end(httpStatus, report);
+  }
+
+  // A browser cannot pause a WebSocket. If output comes faster than it is drawn, the oldest part is
+  // dropped, so that memory is bounded and Ctrl-C takes effect at once.
+  #write(text) {
+    this.#pending += text;
+    if (this.#pending.length > 2 * MAX_PENDING) this.#pending = this.#pending.slice(-MAX_PENDING);
+    this.#timer ??= setTimeout(() => {
+      this.#terminal.write(this.#pending);
+      this.#pending = '';
+      this.#timer = null;
+    }, 10);
   }
 
   #end(httpStatus, report) {
@@ -86,6 +101,7 @@ class Session {
 
   close() {
     this.#closed = true;
+    clearTimeout(this.#timer);
     this.#observer?.disconnect();
     if (this.#socket) this.#socket.onmessage = null;
     this.#socket?.close();

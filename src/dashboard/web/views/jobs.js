@@ -9,7 +9,7 @@ import { h } from '../ui/dom.js';
 import { badge, card, chips, heading, notice, progress, scopeText } from '../ui/parts.js';
 import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
 import { cronJobButtons, hasEnded, jobButtons, queueOf } from './job_actions.js';
-import { selectedPodsCard } from './pods.js';
+import { failingPod, selectedPodsCard } from './pods.js';
 
 // The source of a queue's QueueStatus. With `job`, the status has that Job's position.
 export function queueReport(namespace, queue, job) {
@@ -105,7 +105,10 @@ export const jobPage = route =>
     actions: jobButtons,
     summary: job => [
       jobStatus(job).tone === 'bad' &&
-        notice('bad', 'The Job failed.', conditionOf(job, 'Failed').message),
+        notice('bad', 'The Job failed.', [
+          failingPod(job.metadata.namespace, selectorText(job.spec.selector)),
+          h('div', conditionOf(job, 'Failed').message),
+        ]),
       detailsCard(
         job,
         ['Completions', completions(job)],

@@ -33,7 +33,8 @@ function stateOf(status) {
   const { running, waiting, terminated } = status?.state ?? {};
   if (running)
     return status.ready ? { text: 'Running', tone: 'good' } : { text: 'Not ready', tone: 'warn' };
-  if (!terminated) return { text: waiting?.reason ?? 'Waiting', tone: 'warn' };
+  const failing = /Err|BackOff|Invalid/.test(waiting?.reason);
+  if (!terminated) return { text: waiting?.reason ?? 'Waiting', tone: failing ? 'bad' : 'warn' };
   return { text: terminated.reason ?? 'Terminated', tone: terminated.exitCode ? 'bad' : 'idle' };
 }
 
@@ -79,7 +80,7 @@ function containersCard({ spec, status }) {
 function summary(pod) {
   const { metadata, spec, status } = pod;
   const usage =
-    status.phase === 'Running' &&
+    status.containerStatuses?.some(one => one.state?.running) &&
     podUsage(metadata.namespace, selectorText({ matchLabels: metadata.labels }));
   return [
     problemNotice(pod),

@@ -20,6 +20,16 @@ function volumeSource({ metadata: { namespace, name: pod }, spec }, name) {
   return image ? `image ${image.reference}` : Object.keys(volume).find(key => key !== 'name');
 }
 
+function mountAccess({ spec }, { name, readOnly }) {
+  const volume = spec.volumes?.find(one => one.name === name) ?? {};
+  const fixed = ['configMap', 'secret', 'projected', 'downwardAPI', 'image'].some(
+    type => volume[type],
+  );
+  return readOnly || fixed || Object.values(volume).some(source => source.readOnly)
+    ? 'Read-only'
+    : 'Read-write';
+}
+
 function probeCheck({ exec, httpGet, tcpSocket, grpc }) {
   if (exec) return exec.command?.join(' ');
   if (httpGet)
@@ -83,7 +93,7 @@ function containerCard(pod, container, role) {
       { title: 'Source', cell: one => volumeSource(pod, one.name) },
       { title: 'Volume', cell: one => one.name },
       { title: 'Subpath', cell: one => one.subPath ?? one.subPathExpr },
-      { title: 'Access', class: 'number', cell: one => (one.readOnly ? 'Read-only' : 'Default') },
+      { title: 'Access', class: 'number', cell: one => mountAccess(pod, one) },
     ]),
     section('probes', probes, [
       { title: 'Probe', class: 'name lead', cell: one => one.kind },

@@ -1,13 +1,14 @@
 // The list of pods, and the table that other pages show their pods in.
 import { bytes, cores, count } from '../lib/format.js';
-import { podProblem } from '../lib/pod_problems.js';
+import { podProblem, podProblems } from '../lib/pod_problems.js';
 import { podSummary } from '../lib/pods.js';
 import { watch } from '../lib/sources.js';
 import { searched } from '../lib/state.js';
 import { podUsage, whyNoUsage } from '../lib/usage.js';
+import { eventsOf } from '../ui/detail.js';
 import { h } from '../ui/dom.js';
 import { badge, card, heading, link, scopeText } from '../ui/parts.js';
-import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
+import { ageColumn, nameColumn, namespaceColumn, sortBy, table } from '../ui/table.js';
 
 export const podAddresses = ({ status }) =>
   status.podIPs?.map(one => one.ip) ?? (status.podIP ? [status.podIP] : []);
@@ -62,6 +63,23 @@ export function podTable({ source, rows = source.items, usage, hide, pageSize })
     sources: [source],
     columns: columns.filter(column => column && column.title !== hide),
   });
+}
+
+// The cause of the newest failing pod, for the banner of its controller. Null if no pod fails.
+export function failingPod(namespace, labelSelector) {
+  const failing = watch('pods', namespace, { labelSelector }).items.filter(pod => {
+    const { tone, text } = podSummary(pod);
+    return tone === 'bad' || text === 'Unschedulable';
+  });
+  const [pod] = sortBy(failing, one => -Date.parse(one.metadata.creationTimestamp));
+  if (!pod) return null;
+  const { name } = pod.metadata;
+  return h(
+    'div',
+    'Pod ',
+    link('Pod', namespace, name),
+    `: ${podProblems(pod, eventsOf(pod)).join(' ')}`,
+  );
 }
 
 export function selectedPodsCard(namespace, labelSelector) {

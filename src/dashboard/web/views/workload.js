@@ -17,7 +17,7 @@ import { conditionsCard, detailPage, detailsCard } from '../ui/detail.js';
 import { badge, card, chips, notice, progress } from '../ui/parts.js';
 import { table } from '../ui/table.js';
 import { autoscalerCard } from './autoscalers.js';
-import { selectedPodsCard } from './pods.js';
+import { failingPod, selectedPodsCard } from './pods.js';
 import { rollBackButton, workloadButtons } from './workload_actions.js';
 
 function revisionsTab(workload) {
@@ -77,8 +77,10 @@ function summary(workload) {
     memory: sum(pods, pod => podSummary(pod).memory),
   };
   const autoscaler = autoscalerOf(workload, watch('horizontalpodautoscalers', namespace).items);
+  const cause = ['warn', 'bad'].includes(tone) && failingPod(namespace, labelSelector);
   return [
-    problem && notice(tone, 'The workload cannot reach its desired state.', problem),
+    (problem || cause) &&
+      notice(tone, 'The workload cannot reach its desired state.', [cause, problem]),
     detailsCard(
       workload,
       ['Ready / desired', progress(ready, desired, tone)],
