@@ -135,18 +135,19 @@ class ActionsTest(unittest.TestCase):
         self.browser.see("This ConfigMap does not exist")
         self.assertIn("a: unsaved", self.text())
 
-    def test_a_failing_workload_names_the_cause_and_is_repaired_while_its_status_changes(self):
+    def test_a_failing_workload_names_the_cause_and_is_repaired_while_it_scales(self):
         labels = {"app": "db"}
-        self.cluster.apply(manifest("apps/v1", "Deployment", "db", spec={
+        made = manifest("apps/v1", "Deployment", "db", spec={
             "selector": {"matchLabels": labels}, "template": {"spec": POD, "metadata": {
-                "labels": labels, "annotations": {"fake.skiff.dev/start-error": "no disk"}}}}))
+                "labels": labels, "annotations": {"fake.skiff.dev/start-error": "no disk"}}}})
+        self.cluster.apply(made)
         self.addCleanup(self.cluster.ok, "delete", "deployment/db")
         self.browser.go("deployments/default/db")
         self.browser.see(r"Pod db-[\w-]+: Container main could not start: no disk", ".notice")
         self.browser.go("deployments/default/db/edit")
         self.browser.edit("start-error: no disk", "output: ready")
         self.review(r"\+ fake.skiff.dev/output: ready", ".diff")
-        self.cluster.ok("scale", "deployment/db", "--replicas", "2")
+        self.cluster.apply(made | {"spec": made["spec"] | {"replicas": 2}})
         self.browser.click("#apply")
         self.browser.see("Ready / desired 2/2")
 

@@ -42,7 +42,7 @@ const metricGraph = ({ key, name, format, value, targetText }) =>
     format,
     value: value === null ? undefined : format(value),
     note: `target ${targetText}`,
-    missing: 'The metric has no value.',
+    missing: value === null ? 'The metric has no value.' : 'Waiting for the first sample.',
     lines: [
       { label: 'Value', points: series(key), color: 'orange' },
       {

@@ -42,8 +42,11 @@ function suspendButton(object, action, explanation) {
 
 // Creates a Job from `template`, and shows it. A Job of a queue waits for its turn.
 function runButton(action, { metadata: { namespace, name } }, template, explanation) {
+  const hasInputs =
+    Number(template.spec.template.metadata?.annotations?.['skiff.dev/run-inputs']) > 0;
   const obstacle =
-    !may('create', 'jobs', namespace) && 'You do not have permission to create Jobs.';
+    (hasInputs && 'The input files belong to this Job. Start another with "skiff run".') ||
+    (!may('create', 'jobs', namespace) && 'You do not have permission to create Jobs.');
   return confirmButton(action, name, obstacle, {
     body: h('p', explanation),
     run: async () => {
