@@ -182,7 +182,11 @@ export function detailPage(route, { status, actions, summary, tabs = {} }) {
       sourceErrors(source),
       !source.error &&
         card('', empty(source.loading ? 'Loading…' : `This ${kind} does not exist.`)),
-      route.tab === 'edit' && hasDraft(path) && editTab(),
+      // The key is that of the tab, so the editor keeps its focus when the object is deleted.
+      route.tab === 'edit' &&
+        !source.loading &&
+        hasDraft(path) &&
+        h('div.page', { key: 'Edit' }, editTab()),
     ];
   }
   const all = { Summary: summary, ...tabs, Events: eventsTab, YAML: guarded(yamlTab) };
