@@ -28,6 +28,7 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   if (all_nodes_ != nullptr) all_nodes_->Stop();
   if (nodes_ != nullptr) nodes_->EndStopWait();
   gate_->AwaitEmpty();
+  manifests_.reset();
   auto_advance_.reset();
   streams_.EndAll(closed);
   sessions_.Stop();

@@ -9,6 +9,7 @@
 #include "cluster/harness/auto_advance.h"
 #include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
+#include "cluster/operations/manifests/manifest_directory.h"
 #include "cluster/option_checks.h"
 #include "cluster/recovery/stopped_data_dir.h"
 #include "cluster/workers/image_fetch.h"
@@ -34,6 +35,7 @@ absl::Status LocalCluster::Start() {
   *armed = true;
   if (options_.test_api) MakeTestApi();
   SKIFF_RETURN_IF_ERROR(MakeControllers());
+  SKIFF_RETURN_IF_ERROR(OpenManifestDirectory());
   LocalNodesOptions nodes;
   nodes.count = options_.nodes;
   if (options_.member.has_value()) nodes.prefix = options_.member->name + "-";
@@ -75,6 +77,7 @@ absl::Status LocalCluster::Start() {
   const absl::Status ready = AwaitReadyNodes();
   if (!options_.member.has_value() || !absl::IsUnavailable(ready)) SKIFF_RETURN_IF_ERROR(ready);
   if (!settles) StartControllers();
+  if (manifests_) SKIFF_RETURN_IF_ERROR(manifests_->Start(absl::Seconds(ready.ok() ? 30 : 0)));
   if (options_.auto_advance) {
     auto_advance_ = std::make_shared<AutoAdvance>(AutoAdvance::Parts{
         virtual_time_, control_plane_.get(), nodes_.get(), &harness_->calls(), pod_rules});
@@ -86,6 +89,22 @@ absl::Status LocalCluster::WithParts(absl::FunctionRef<absl::Status(const OpenPa
   return Inside([&] {
     return call({options_, *objects_, client(), AllNodes(), front_.get(), streams_});
   });
+}
+
+absl::Status LocalCluster::OpenManifestDirectory() {
+  if (options_.manifest_dir.empty()) return absl::OkStatus();
+  const auto has_left = [this](const std::string& server) {
+    if (datastore_ != nullptr) return false;  // Servers on etcd have no list of members.
+    if (!options_.member.has_value()) return true;
+    const auto members = members_->List();
+    return members.ok() && std::none_of(members->begin(), members->end(),
+                                        [&](const MemberInfo& one) { return one.name == server; });
+  };
+  SKIFF_ASSIGN_OR_RETURN(manifests_, manifests::ManifestDirectory::Open(
+                                         {options_.manifest_dir, home_->path(),
+                                          options_.member ? options_.member->name : "", has_left,
+                                          objects_.get(), &metrics_, Logger(sink_, "manifests")}));
+  return absl::OkStatus();
 }
 
 absl::Status LocalCluster::OpenFiles() {

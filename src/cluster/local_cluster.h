@@ -51,6 +51,10 @@ class TestApi;
 
 class AutoAdvance;
 
+namespace manifests {
+class ManifestDirectory;
+}  // namespace manifests
+
 inline constexpr int kPoolThreads = 4;
 // Of virtual time, until there is a leader and nodes are ready.
 inline constexpr absl::Duration kMembersMeet = absl::Minutes(2);
@@ -253,6 +257,8 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   }
   void StopControllers();
 
+  absl::Status OpenManifestDirectory();
+
   void MakeHarness();
   void MakeTestApi();
 
@@ -301,6 +307,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   std::unique_ptr<WorkerRoutes> worker_routes_;
   std::unique_ptr<ImageService> images_;
   std::unique_ptr<ImageRoutes> image_routes_;
+  std::shared_ptr<manifests::ManifestDirectory> manifests_;  // Null without the option.
   std::unique_ptr<Harness> harness_;
   std::shared_ptr<AutoAdvance> auto_advance_;  // Null without the option.
   std::unique_ptr<ApiThreads> api_threads_;
