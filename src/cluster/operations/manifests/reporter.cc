@@ -46,6 +46,7 @@ void Reporter::Imported(const std::string& file, const std::string& images) {
 }
 
 void Reporter::SetProblems(const Problems& problems) {
+  failing_.Set(static_cast<double>(problems.size()));
   std::erase_if(reported_, [&](const auto& one) { return !problems.contains(one.first); });
   const absl::Duration now = SystemClock().Monotonic();
   for (const auto& [file, problem] : problems) {
@@ -58,7 +59,6 @@ void Reporter::SetProblems(const Problems& problems) {
       last.has_event = RecordEvent(file, "Warning", problem.reason, problem.message);
     }
   }
-  failing_.Set(static_cast<double>(problems.size()));
 }
 
 // The event is about the file's record, which need not exist.

@@ -178,17 +178,19 @@ absl::Status SyncPass::CheckComplete(const ManifestFile& file, const FileRecord&
 // Records the file's objects, and adds its documents to the steps.
 void SyncPass::Plan(const ManifestFile& file, FileRecord* record) {
   const absl::Status complete = CheckComplete(file, *record);
-  if (!complete.ok() || file.documents.empty()) {
-    for (const auto& entry : record->entries)
+  if (!complete.ok()) {
+    for (const auto& entry : record->entries) {
       first_.emplace(Key(entry.id), Step{record, 0, nullptr});
-    if (!complete.ok()) {
-      all_read_ = false;
-      Fail(record->file, "ReadFailed",
-           absl::StrCat("the file is not applied, and nothing is pruned: ", complete.message()));
-    } else if (!record->entries.empty()) {
-      Fail(record->file, "ReadFailed", "the file is empty. To prune its objects, delete the file");
     }
-    return;
+    all_read_ = false;
+    return Fail(
+        record->file, "ReadFailed",
+        absl::StrCat("the file is not applied, and nothing is pruned: ", complete.message()));
+  }
+  if (file.documents.empty()) {
+    if (record->entries.empty()) return;
+    return Fail(record->file, "ReadFailed",
+                "the file is empty. To prune its objects, delete the file");
   }
   std::map<ObjectId, std::string> earlier;
   for (const auto& [id, digest] : record->entries) earlier.emplace(Key(id), digest);
