@@ -120,27 +120,28 @@ def applies_prunes_and_moves(cleanup):
 def incomplete_files_delete_nothing(cleanup):
     machine = Machine(cleanup)
     texts = {}
-    for name in "word", "line", "name", "syntax", "empty", "open":
+    for name in "word", "line", "name", "key", "syntax", "empty", "open":
         machine.write(f"{name}.yaml", config(f"{name}-first"), config(f"{name}-second"))
         texts[name] = (machine.files / f"{name}.yaml").read_text()
     before = machine.start().maps()
     machine.write("word.yaml", texts["word"].split("wo\n")[0])
     machine.write("line.yaml", texts["line"].split("  second:")[0])
     machine.write("name.yaml", texts["name"].split("irst\n")[0])
+    machine.write("key.yaml", texts["key"].split("st: one")[0])
     machine.write("syntax.yaml", "{apiVersion: v1, kind: Con")
     machine.write("empty.yaml", "")
     with open(machine.files / "open.yaml", "w", encoding="utf-8") as writer:
         writer.write(config("open-first"))
         writer.flush()
-        for name in "word", "line", "name":
+        for name in "word", "line", "name", "key":
             machine.await_event("ReadFailed", f"{name}.yaml", "cut off")
         machine.await_event("ReadFailed", "empty.yaml", "is empty")
         machine.await_event("ReadFailed", "open.yaml", "open for writing")
-        machine.await_failing(6)
+        machine.await_failing(7)
         assert "syntax.yaml: the file is not applied" in machine.log()
         machine.stop(signal.SIGKILL)
         machine.start().assert_unchanged(before)
-    for name in "word", "name", "syntax", "empty":
+    for name in "word", "name", "key", "syntax", "empty":
         machine.write(f"{name}.yaml", texts[name])
     machine.write("line.yaml", config("line-first", first="one"), "")
     machine.await_maps(*(before.keys() - {"open-second", "line-second"}))

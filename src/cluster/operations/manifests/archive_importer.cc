@@ -35,12 +35,12 @@ Problems ArchiveImporter::Import(const DirectoryScan& scan, const DirectoryScan&
   Problems problems;
   for (const auto& [path, signature] : scan.archives) {
     const auto before = previous.archives.find(path);
-    if (before == previous.archives.end() || before->second != signature) continue;
+    const bool settled = before != previous.archives.end() && before->second == signature;
     Archive& archive = archives_[path];
     // An invalid archive stays invalid, but the blobs of a layout may arrive after its index.
     const bool invalid = absl::IsInvalidArgument(archive.error) &&
                          access(absl::StrCat(root_, "/", path, "/oci-layout").c_str(), F_OK) != 0;
-    if (archive.signature != signature || (!invalid && !IsImported(archive))) {
+    if (settled && (archive.signature != signature || (!invalid && !IsImported(archive)))) {
       archive = Load(path, signature);
     }
     if (!archive.error.ok())

@@ -38,7 +38,9 @@ ManifestFile ManifestFileOf(const absl::StatusOr<std::string>& text, const std::
   file.signature = signature;
   file.digest = runtime::DigestOf(*text);
   file.ends_with_newline = absl::EndsWith(*text, "\n");
-  file.ends_with_separator = absl::EndsWith(absl::StripTrailingAsciiWhitespace(*text), "\n---");
+  const absl::string_view bare = absl::StripAsciiWhitespace(*text);
+  file.terminated =
+      absl::EndsWith(bare, "\n---") || (absl::StartsWith(bare, "{") && absl::EndsWith(bare, "}"));
   auto documents = ParseManifestText(*text);
   file.status = documents.status();
   if (documents.ok()) file.documents = *std::move(documents);
@@ -77,6 +79,11 @@ bool IsPartOf(const api::JsonValue& part, const api::JsonValue& whole, bool with
   if (part == whole) return true;
   if (part.type() == api::JsonValue::Type::kBool) return false;
   absl::string_view text = part.text();
+  // The beginning of a key reads as a string.
+  const auto begins_key = [&](const auto& entry) { return absl::StartsWith(entry.first, text); };
+  if (within_line && std::any_of(whole.entries().begin(), whole.entries().end(), begins_key)) {
+    return true;
+  }
   if (within_line) return absl::StartsWith(whole.text(), absl::StripTrailingAsciiWhitespace(text));
   // A block scalar may have lost lines.
   return absl::StrContains(whole.text(), '\n') && absl::StartsWith(whole.text(), text);

@@ -44,7 +44,7 @@ struct ManifestFile {
   absl::Status status;  // There are no documents unless it is OK.
   std::vector<Document> documents;
   bool ends_with_newline = false;
-  bool ends_with_separator = false;  // So its last document is complete.
+  bool terminated = false;  // It is JSON or ends with "---", so its last document is complete.
 };
 
 // Returns whether `part` could be `whole` with some of its text missing. A string may be cut within

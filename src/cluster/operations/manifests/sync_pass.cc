@@ -145,7 +145,7 @@ ObjectId SyncPass::Key(const ObjectId& id) const {
 // A file counts as cut off if its last document has only lost content, and objects that came after
 // that document are missing from the directory.
 absl::Status SyncPass::CheckComplete(const ManifestFile& file, const FileRecord& record) const {
-  if (!file.status.ok() || file.documents.empty() || file.ends_with_separator) return file.status;
+  if (!file.status.ok() || file.documents.empty() || file.terminated) return file.status;
   const Document& last = file.documents.back();
   bool loses_objects = false;
   for (auto entry = record.entries.rbegin(); entry != record.entries.rend(); ++entry) {
