@@ -210,6 +210,9 @@ def keeps_data_and_objects_of_others(cleanup):
     claims = "/api/v1/namespaces/default/persistentvolumeclaims"
     machine.write("a.yaml", WIDGET, WIDGET_CRD, document("Namespace", "team"),
                   document("Namespace", "unused"), document("Namespace", "stores"),
+                  document("Service", "pruned", meta={"namespace": "unused"},
+                           spec={"selector": labels, "ports": [{"port": 80}]}),
+                  document("Namespace", "shared"),
                   document("Namespace", "default", meta={"labels": labels}),
                   document("PersistentVolumeClaim", "kept", spec=CLAIM,
                            meta={"namespace": "stores"}),
@@ -229,12 +232,13 @@ def keeps_data_and_objects_of_others(cleanup):
     machine.api.call("POST", "/apis/example.com/v1/namespaces/default/widgets",
                      {"apiVersion": "example.com/v1", "kind": "Widget",
                       "metadata": {"name": "own"}})
+    machine.api.call("POST", "/api/v1/namespaces/shared/secrets", {"metadata": {"name": "own"}})
     machine.write("b.yaml", document("ConfigMap", "inside", meta={"namespace": "team"}))
     (machine.files / "a.yaml").unlink()
     for name, why in {"PersistentVolumeClaim stores/kept": "its data",
                       "Namespace stores": "the claim kept", "StatefulSet db": "the claim data-db-0",
                       "Namespace team": "ConfigMap team/inside", "ConfigMap pinned": '"false"',
-                      "Namespace default": "did not create it",
+                      "Namespace default": "did not create it", "Namespace shared": "Secret own",
                       "CustomResourceDefinition widgets": "such as own"}.items():
         machine.await_event("NotPruned", name, why)
     for path in (f"{claims}/scratch", f"{WIDGETS}/one", "/api/v1/namespaces/unused"):

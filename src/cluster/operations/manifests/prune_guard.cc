@@ -27,6 +27,37 @@ absl::StatusOr<bool> IsOwnedThroughChain(Objects* objects, const api::Object& ob
   return false;
 }
 
+// Whether the object is about to go, or was made by Kubernetes or on behalf of another object.
+bool IsDisposable(const api::Object& object) {
+  const absl::string_view kind = object.resource().kind;
+  const std::string& name = object.meta().name();
+  return object.meta().has_deletion_timestamp() || !object.meta().owner_references().empty() ||
+         kind == "Event" || kind == "Lease" || kind == "Endpoints" ||
+         (kind == "ServiceAccount" && name == "default") ||
+         (kind == "ConfigMap" && name == "kube-root-ca.crt");
+}
+
+// Returns an object of the namespace that somebody may miss, or "".
+absl::StatusOr<std::string> ContentOfNamespace(Objects* objects, const std::string& name) {
+  std::set<std::string> kinds;
+  for (const api::ResourceInfo& resource : api::Resources()) {
+    if (resource.namespaced && resource.has_objects()) kinds.insert(resource.stored().qualified());
+  }
+  SKIFF_ASSIGN_OR_RETURN(const client::ListResult definitions,
+                         objects->List({"customresourcedefinitions", "", "", ""}));
+  for (const api::ObjectPtr& one : definitions.items) kinds.insert(one->meta().name());
+  for (const std::string& kind : kinds) {
+    const auto listed = objects->List({kind, name, "", ""});
+    if (absl::IsNotFound(listed.status())) continue;
+    SKIFF_RETURN_IF_ERROR(listed.status());
+    for (const api::ObjectPtr& one : listed->items) {
+      if (one->meta().namespace_() != name || IsDisposable(*one)) continue;
+      return absl::StrCat(one->resource().kind, " ", one->meta().name());
+    }
+  }
+  return "";
+}
+
 // Returns the stored data that would be deleted with the object, or "".
 absl::StatusOr<std::string> DataDeletedWith(Objects* objects, const ObjectId& id,
                                             const api::Object& live) {
@@ -52,6 +83,7 @@ absl::StatusOr<std::string> DataDeletedWith(Objects* objects, const ObjectId& id
                            IsOwnedThroughChain(objects, *claim, live.meta().uid(), 0));
     if (is_namespace || owned) return absl::StrCat("the claim ", claim->meta().name());
   }
+  if (is_namespace) return ContentOfNamespace(objects, id.name);
   return "";
 }
 
