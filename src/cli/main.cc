@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "cli/arguments.h"
+#include "cli/backup.h"
 #include "cli/commands.h"
 #include "cli/compose/compose.h"
 #include "cli/container_commands.h"
@@ -155,8 +156,9 @@ void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
   command->add_option("--scheduling-strategy", options->scheduling_strategy,
                       "spread or binpack: for pods of the default scheduler (spread)");
   command->add_option("--eviction-hard", options->eviction_hard, kEvictionHelp);
-  command->add_option("--cluster-cidr", options->cluster_cidr,
-                      "Range of pod addresses: IPv4, IPv6 or both with a comma (a free 10.N.0.0/16)");
+  command->add_option(
+      "--cluster-cidr", options->cluster_cidr,
+      "Range of pod addresses: IPv4, IPv6 or both with a comma (a free 10.N.0.0/16)");
   command->add_option("--service-cidr", options->service_cidr,
                       "Range of ClusterIPs: IPv4, IPv6 or both with a comma (10.96.0.0/16)");
   command->add_flag("--ipv6-routed", options->ipv6_routed,
@@ -627,6 +629,7 @@ int main(int argc, char** argv) {
   AddWorkers(app, args);
   AddMembers(app, args);
   AddSnapshots(app, args);
+  skiff::cli::AddBackupCommands(app, [&args](const auto& status) { args.result = Report(status); });
   skiff::cli::AddRecoveryCommands(app,
                                   [&args](const auto& status) { args.result = Report(status); });
   AddObjects(app, args);

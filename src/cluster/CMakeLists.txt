@@ -1,5 +1,6 @@
 skiff_room(cluster
   DIRS control_plane extensions harness membership nodes objects recovery serving workers workloads
     operations/manifests
+       operations/backups
   DEPS skiff_worker skiff_apiserver skiff_controllers skiff_scheduler skiff_store skiff_streaming)
 target_include_directories(skiff_cluster PUBLIC ${CMAKE_SOURCE_DIR}/include)

@@ -6,6 +6,7 @@
 #include "cluster/local_cluster.h"
 #include "cluster/objects/log_stream.h"
 #include "cluster/objects/subscription.h"
+#include "cluster/operations/backups/backups.h"
 #include "cluster/workloads/job_result.h"
 
 namespace skiff {
@@ -18,6 +19,8 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   }
   if (!gate_->Shut()) return absl::OkStatus();
   const absl::Status closed = Closed();
+  // First, because the post-hooks of an interrupted backup need the nodes.
+  if (backups_ != nullptr) backups_->Stop();
   if (objects_ != nullptr) objects_->EndWaits(closed);
   if (harness_ != nullptr) harness_->EndWaits();
   if (test_api_ != nullptr) test_api_->EndWaits();

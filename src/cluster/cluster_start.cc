@@ -9,6 +9,7 @@
 #include "cluster/harness/auto_advance.h"
 #include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
+#include "cluster/operations/backups/backups.h"
 #include "cluster/operations/manifests/manifest_directory.h"
 #include "cluster/option_checks.h"
 #include "cluster/recovery/stopped_data_dir.h"
@@ -78,6 +79,10 @@ absl::Status LocalCluster::Start() {
   if (!options_.member.has_value() || !absl::IsUnavailable(ready)) SKIFF_RETURN_IF_ERROR(ready);
   if (!settles) StartControllers();
   if (manifests_) SKIFF_RETURN_IF_ERROR(manifests_->Start(absl::Seconds(ready.ok() ? 30 : 0)));
+  if (backups_ != nullptr) {
+    SKIFF_RETURN_IF_ERROR(backups_->Start(
+        {control_plane_.get(), AllNodes(), nodes_->images(), front_.get(), &metrics_, keys_}));
+  }
   if (options_.auto_advance) {
     auto_advance_ = std::make_shared<AutoAdvance>(AutoAdvance::Parts{
         virtual_time_, control_plane_.get(), nodes_.get(), &harness_->calls(), pod_rules});
@@ -117,6 +122,7 @@ absl::Status LocalCluster::OpenFiles() {
   }
   SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
   data_dir_ = home_->given_path();
+  SKIFF_ASSIGN_OR_RETURN(backups_, Backups::Open(options_, home_->path(), Logger(sink_, "backup")));
   if (!home_->temporary()) RecordDataDirMount(home_->path(), Logger(sink_, "cluster"));
   if (options_.datastore.endpoints.empty()) {
     SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
@@ -296,9 +302,10 @@ absl::Status LocalCluster::Administer() {
   members_ = std::make_unique<cluster::Members>(identity_, &control_plane_->store(),
                                                 &loops_->clock(), keys_);
   // Besides members, `skiff dev` and other clusters with a listener serve `skiff snapshot save`.
-  if (!identity_ && (options_.listen.empty() || overrides_.bare)) return absl::OkStatus();
+  const bool serves = identity_ || backups_ != nullptr;
+  if (!serves && (options_.listen.empty() || overrides_.bare)) return absl::OkStatus();
   admin_loop_ = std::make_unique<UvExecutor>("skiff-admin");
-  admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get());
+  admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get(), backups_.get());
   // The user may have chosen a link to keep the path short.
   absl::Status listening = admin_->Listen(data_dir_);
   if (identity_ || listening.ok()) return listening;

@@ -47,6 +47,8 @@
 
 namespace skiff::cluster {
 
+class Backups;
+
 class TestApi;
 
 class AutoAdvance;
@@ -308,6 +310,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   std::unique_ptr<ImageService> images_;
   std::unique_ptr<ImageRoutes> image_routes_;
   std::shared_ptr<manifests::ManifestDirectory> manifests_;  // Null without the option.
+  std::shared_ptr<Backups> backups_;                         // Null without the option.
   std::unique_ptr<Harness> harness_;
   std::shared_ptr<AutoAdvance> auto_advance_;  // Null without the option.
   std::unique_ptr<ApiThreads> api_threads_;

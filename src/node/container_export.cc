@@ -1,13 +1,22 @@
 #include "node/container_export.h"
 
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/local_path.h"
 #include "base/image_reference.h"
 #include "base/mutex.h"
 #include "base/status.h"
+#include "base/unique_fd.h"
+#include "node/sized_volume.h"
 #include "runtime/image/tree_packer.h"
 
 namespace skiff::node {
@@ -110,7 +119,40 @@ absl::Status SendTree(const std::string& dir, const runtime::PackOptions& option
   return absl::UnavailableError("the node is stopping");
 }
 
+// The mount is detached at once, and ends when the descriptor is closed.
+absl::StatusOr<UniqueFd> OpenSizedVolumeData(const std::string& dir) {
+  std::string mount_point = dir + ".export-XXXXXX";
+  if (mkdtemp(mount_point.data()) == nullptr) return ErrnoStatus(errno, "create " + mount_point);
+  const absl::StatusOr<std::string> data = MountSizedVolume(dir, 0, mount_point);
+  UniqueFd fd(data.ok() ? open(data->c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1);
+  const int error = errno;
+  umount2(mount_point.c_str(), MNT_DETACH);
+  rmdir(mount_point.c_str());
+  SKIFF_RETURN_IF_ERROR(data.status());
+  if (!fd.valid()) return ErrnoStatus(error, *data);
+  return fd;
+}
+
+absl::Status SendVolume(const ContainerExport& request, ExportChannel* channel) {
+  if (!api::IsLocalPathHandle(request.layer)) {
+    return absl::InvalidArgumentError("the volume's handle does not have the form pvc-UID");
+  }
+  const bool sized = request.container == kExportSizedVolume;
+  std::string dir = absl::StrCat(request.local_path_dir, "/", request.layer);
+  if (access((sized ? dir + "/disk.img" : dir).c_str(), F_OK) != 0) {
+    return errno == ENOENT ? absl::OkStatus() : ErrnoStatus(errno, dir);
+  }
+  // A copy of the image file would be torn while it is mounted, so its files are read instead.
+  UniqueFd data;
+  if (sized) {
+    SKIFF_ASSIGN_OR_RETURN(data, OpenSizedVolumeData(dir));
+    dir = absl::StrCat("/proc/self/fd/", data.get());
+  }
+  return SendTree(dir, {.source = runtime::PackOptions::Source::kVolume}, request, channel);
+}
+
 absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) {
+  if (!request.local_path_dir.empty()) return SendVolume(request, channel);
   const auto find = [&] { return request.runtime->FilesOf(request.pod_uid, request.container); };
   SKIFF_ASSIGN_OR_RETURN(const runtime::ContainerChanges files, find());
   SKIFF_ASSIGN_OR_RETURN(const std::string config, request.images->ReadConfig(files.image_id));

@@ -1,6 +1,10 @@
 // The node's side of client::NodeApi::ExportContainer: streams what a container has written, or a
 // layer of its image.
 //
+// A request without a pod asks for the files of a local-path volume, for a backup. Its `layer` is
+// the volume's handle, and its `container` is kExportVolume or kExportSizedVolume. The stream is a
+// tar, or empty if the volume has no directory.
+//
 // Threads: RunContainerExport blocks its own thread until the stream has ended, its reader has gone
 // or the node stops. The sink is called on `reply_on`.
 #pragma once
@@ -15,6 +19,9 @@
 
 namespace skiff::node {
 
+inline constexpr char kExportVolume[] = "volume";
+inline constexpr char kExportSizedVolume[] = "sized-volume";
+
 struct ContainerExport {
   runtime::Runtime* runtime = nullptr;
   const runtime::ImageStore* images = nullptr;
@@ -23,6 +30,7 @@ struct ContainerExport {
   std::string layer;  // As in ExportContainer.
   const std::atomic<bool>* node_running = nullptr;
   Executor* reply_on = nullptr;
+  std::string local_path_dir = {};  // Set only for a volume.
 };
 
 void RunContainerExport(const ContainerExport& request, ProcessSink sink, ProcessStarted started);

@@ -11,6 +11,7 @@
 #include "node/node.h"
 #include "node/registries_file.h"
 #include "node/run_pod.h"
+#include "node/storage_volumes.h"
 #include "runtime/image/image_puller.h"
 
 namespace skiff::node {
@@ -244,6 +245,14 @@ void Node::ExportContainer(const std::string& pod_namespace, const std::string& 
                            Executor* reply_on, ProcessSink sink, ProcessStarted started) {
   loop_->Post([this, alive = alive_, pod_namespace, pod_name, container, layer, reply_on,
                sink = std::move(sink), started = std::move(started)]() mutable {
+    if (*alive && running_ && pod_name.empty()) {
+      ContainerExport volume{nullptr, nullptr, "", container, layer, &running_, reply_on};
+      volume.local_path_dir = LocalPathDir(options_.state_dir);
+      return hooks_pool_.Run(
+          [volume, sink = std::move(sink), started = std::move(started)]() mutable {
+            RunContainerExport(volume, std::move(sink), std::move(started));
+          });
+    }
     absl::StatusOr<PodPtr> pod = absl::UnavailableError("the node is stopping");
     if (*alive && running_) pod = FindByName(pod_namespace, pod_name);
     if (pod.ok() && PullerOf(**pod) == nullptr) {

@@ -10,6 +10,7 @@
 #include "apiserver/http/answer.h"
 #include "base/status.h"
 #include "cluster/membership/members_json.h"
+#include "cluster/operations/backups/backups.h"
 
 namespace skiff::cluster {
 namespace {
@@ -67,13 +68,23 @@ absl::StatusOr<std::string> Answer(Members* members, const Request& request) {
   return absl::NotFoundError(absl::StrCat("there is no ", method, " ", request.path));
 }
 
+absl::StatusOr<std::string> AnswerBackups(Backups* backups, const Request& request) {
+  if (backups == nullptr) {
+    return absl::FailedPreconditionError(
+        "this cluster has no destination for backups: start it with --backup-config");
+  }
+  if (request.method == "POST") return backups->Create();
+  return absl::StrCat("{\"config\":", api::JsonString(backups->config_path()), "}");
+}
+
 }  // namespace
 
 std::string AdminSocket(const std::string& dir) { return absl::StrCat(dir, "/admin.sock"); }
 
-Admin::Admin(Members* members, UvExecutor* loop)
+Admin::Admin(Members* members, UvExecutor* loop, Backups* backups)
     : members_(members),
       loop_(loop),
+      backups_(backups),
       server_(loop, apiserver::http::ConnectionLimits(),
               [this](std::shared_ptr<apiserver::http::Exchange> exchange) {
                 Handle(std::move(exchange));
@@ -91,8 +102,12 @@ absl::Status Admin::Listen(const std::string& dir) {
 }
 
 void Admin::Handle(std::shared_ptr<apiserver::http::Exchange> exchange) {
-  worker_.Run([members = members_, loop = loop_, exchange = std::move(exchange)]() mutable {
-    absl::StatusOr<std::string> answer = Answer(members, exchange->request());
+  const bool is_backup = exchange->request().path == "/backups";
+  WorkPool& pool = is_backup ? static_cast<WorkPool&>(backup_workers_) : worker_;
+  pool.Run([members = members_, backups = backups_, loop = loop_, is_backup,
+            exchange = std::move(exchange)]() mutable {
+    absl::StatusOr<std::string> answer = is_backup ? AnswerBackups(backups, exchange->request())
+                                                   : Answer(members, exchange->request());
     loop->Post([exchange = std::move(exchange), answer = std::move(answer)]() mutable {
       if (answer.ok()) {
         apiserver::http::SendJson(*exchange, 200, *std::move(answer));

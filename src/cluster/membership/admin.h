@@ -7,6 +7,8 @@
 //   POST   /members/NAME/promote       {}
 //   POST   /members/NAME/lead          {}
 //   POST   /snapshot {"path"}          {"revision":…,"objects":…,"bytes":…}
+//   GET    /backups                    {"config":…}
+//   POST   /backups                    the new backup's manifest
 //
 // Errors are metav1.Status.
 //
@@ -17,16 +19,19 @@
 #include <string>
 
 #include "apiserver/http/transport.h"
+#include "base/elastic_pool.h"
 #include "cluster/membership/members.h"
 #include "http/http_server.h"
 
 namespace skiff::cluster {
 
+class Backups;
+
 class Admin {
  public:
-  // Both outlive it. Work that blocks has a thread of its own: an answer may take as long as a
-  // majority does.
-  Admin(Members* members, UvExecutor* loop);
+  // All outlive it; `backups` may be null. Work that blocks has a thread of its own: an answer may
+  // take as long as a majority does.
+  Admin(Members* members, UvExecutor* loop, Backups* backups = nullptr);
   // Waits for the requests under way.
   ~Admin();
 
@@ -38,9 +43,11 @@ class Admin {
 
   Members* const members_;
   UvExecutor* const loop_;
+  Backups* const backups_;
   apiserver::http::HttpServer server_;
   std::string socket_;  // Empty until Listen has succeeded.
   ThreadPool worker_{1};
+  ElasticPool backup_workers_{4};  // A backup may take hours.
 };
 
 std::string AdminSocket(const std::string& dir);

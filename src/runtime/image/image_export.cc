@@ -2,7 +2,6 @@
 
 #include <archive.h>
 #include <archive_entry.h>
-#include <isa-l/igzip_lib.h>
 #include <sys/mman.h>
 
 #include <cerrno>
@@ -16,6 +15,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
 #include "runtime/image/digest.h"
+#include "runtime/image/gzip_writer.h"
 #include "runtime/image/layer_fetch.h"
 #include "runtime/image/manifest.h"
 #include "runtime/image/registry_session.h"
@@ -31,37 +31,6 @@ constexpr char kOciLayerType[] = "application/vnd.oci.image.layer.v1.tar";
 
 // Stores a blob wherever the image goes.
 using BlobSink = absl::FunctionRef<absl::Status(const std::string& digest, absl::string_view)>;
-
-class GzipWriter {
- public:
-  GzipWriter() {
-    isal_deflate_init(stream_.get());
-    stream_->gzip_flag = IGZIP_GZIP;
-    stream_->level = 1;
-    stream_->level_buf = scratch_.data();
-    stream_->level_buf_size = static_cast<uint32_t>(scratch_.size());
-  }
-
-  // Returns the compressed bytes that are ready. An empty `piece` ends the stream.
-  std::string Compress(absl::string_view piece) {
-    stream_->next_in = reinterpret_cast<uint8_t*>(const_cast<char*>(piece.data()));
-    stream_->avail_in = static_cast<uint32_t>(piece.size());
-    stream_->end_of_stream = piece.empty() ? 1 : 0;
-    std::string out;
-    do {
-      stream_->next_out = buffer_.data();
-      stream_->avail_out = static_cast<uint32_t>(buffer_.size());
-      SKIFF_CHECK(isal_deflate(stream_.get()) == COMP_OK);
-      out.append(reinterpret_cast<char*>(buffer_.data()), buffer_.size() - stream_->avail_out);
-    } while (piece.empty() ? stream_->internal_state.state != ZSTATE_END : stream_->avail_in > 0);
-    return out;
-  }
-
- private:
-  const std::unique_ptr<isal_zstream> stream_ = std::make_unique<isal_zstream>();
-  std::vector<uint8_t> scratch_ = std::vector<uint8_t>(ISAL_DEF_LVL1_DEFAULT);
-  std::vector<uint8_t> buffer_ = std::vector<uint8_t>(256 << 10);
-};
 
 // `more` is JSON members, each with a comma before it.
 std::string DescriptorJson(absl::string_view type, const std::string& digest, size_t size,

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <deque>
 #include <filesystem>
 #include <map>
 #include <set>
@@ -38,6 +39,7 @@ constexpr size_t kPackedPieceBytes = 256 << 10;
 // Holes are packed as zeros, which a container could use to fill the image store's disk.
 constexpr int64_t kMostHoleBytes = int64_t{1} << 30;
 constexpr int64_t kOverflowId = 65534;
+constexpr size_t kMostSparseExtents = 1 << 16;
 
 using PackedEntry = std::unique_ptr<archive_entry, void (*)(archive_entry*)>;
 
@@ -86,7 +88,11 @@ class TreePacker::State {
  public:
   State(std::string root, PackOptions options) : root_(std::move(root)), options_(options) {
     if (Rootless()) user_namespace_ = OpenUserNamespace().value_or(nullptr);
-    archive_write_set_format_pax_restricted(writer_.get());
+    if (IsVolume()) {
+      archive_write_set_format_pax(writer_.get());
+    } else {
+      archive_write_set_format_pax_restricted(writer_.get());
+    }
     archive_write_set_format_option(writer_.get(), "pax", "hdrcharset", "BINARY");
     archive_write_set_bytes_per_block(writer_.get(), 0);
     archive_write_open(
@@ -107,6 +113,8 @@ class TreePacker::State {
 
  private:
   using Source = PackOptions::Source;
+
+  bool IsVolume() const { return options_.source == Source::kVolume; }
 
   absl::Status Fill() {
     if (!std::exchange(started_, true)) SKIFF_RETURN_IF_ERROR(Annotate(AddRoot(), root_));
@@ -172,7 +180,7 @@ class TreePacker::State {
   absl::Status AddEntry(const std::string& name) {
     const std::filesystem::path path = name;
     const std::string leaf = path.filename();
-    if (leaf.starts_with(".wh.")) {
+    if (!IsVolume() && leaf.starts_with(".wh.")) {
       return absl::InvalidArgumentError("in an image such a name means a deleted file: rename it");
     }
     // O_PATH opens no device and no FIFO, whatever the name means by now. The whole path of a file
@@ -185,7 +193,7 @@ class TreePacker::State {
       return ErrnoStatus(errno == ENOTDIR ? ENOENT : errno, "open");
     }
     if (S_ISSOCK(info.st_mode)) return absl::OkStatus();
-    if (S_ISCHR(info.st_mode) && info.st_rdev == 0) {
+    if (!IsVolume() && S_ISCHR(info.st_mode) && info.st_rdev == 0) {
       return Write(NewPackedEntry(path.parent_path() / (".wh." + leaf), AE_IFREG | 0600));
     }
     if (S_ISREG(info.st_mode) || S_ISDIR(info.st_mode)) {
@@ -233,9 +241,31 @@ class TreePacker::State {
     }
     if (options_.limit_holes) SKIFF_RETURN_IF_ERROR(CountHoles(fd.get(), info));
     archive_entry_set_size(entry.get(), info.st_size);
-    left_bytes_ = info.st_size;
+    left_bytes_ = file_bytes_ = info.st_size;
+    extents_ = {{0, info.st_size}};
+    if (IsVolume()) FindExtents(fd.get(), entry.get());
     file_ = std::move(fd);
     return Write(entry);
+  }
+
+  // Describes the holes of a sparse file in its entry, so that they take no space in the tar.
+  void FindExtents(int fd, archive_entry* entry) {
+    const int64_t first_hole = lseek(fd, 0, SEEK_HOLE);
+    if (first_hole < 0 || first_hole >= file_bytes_) return;
+    extents_.clear();
+    for (int64_t at = 0; at < file_bytes_;) {
+      int64_t begin = lseek(fd, at, SEEK_DATA);
+      if ((begin < 0 && errno == ENXIO) || begin >= file_bytes_) break;
+      int64_t end = begin < 0 ? -1 : lseek(fd, begin, SEEK_HOLE);
+      begin = std::max(begin, at);
+      if (end <= begin || end > file_bytes_ || extents_.size() == kMostSparseExtents) {
+        end = file_bytes_;
+      }
+      extents_.emplace_back(begin, end);
+      archive_entry_sparse_add_entry(entry, begin, end - begin);
+      at = end;
+    }
+    if (extents_.empty()) archive_entry_sparse_add_entry(entry, 0, 0);
   }
 
   absl::Status CountHoles(int fd, const struct stat& info) {
@@ -261,6 +291,10 @@ class TreePacker::State {
     if (options_.source == Source::kUserFiles) return entry;
     archive_entry_set_uid(entry.get(), PackedId(info.st_uid));
     archive_entry_set_gid(entry.get(), PackedId(info.st_gid));
+    if (IsVolume()) {
+      archive_entry_set_mtime(entry.get(), info.st_mtim.tv_sec, info.st_mtim.tv_nsec);
+      return entry;
+    }
     // The root of a stored layer has the time at which it was unpacked.
     if (!name.empty()) archive_entry_set_mtime(entry.get(), info.st_mtim.tv_sec, 0);
     return entry;
@@ -279,15 +313,23 @@ class TreePacker::State {
               "recreate the pod");
         }
       }
-      if (!IsImageXattr(name)) continue;
+      if (!IsVolume() && !IsImageXattr(name)) continue;
       archive_entry_xattr_add_entry(entry, name.c_str(), value.data(), value.size());
     }
     return opaque;
   }
 
   absl::Status CopyContent() {
-    const size_t wanted = std::min(buffer_.size(), static_cast<size_t>(left_bytes_));
-    const ssize_t got = TEMP_FAILURE_RETRY(read(file_.get(), buffer_.data(), wanted));
+    const int64_t at = file_bytes_ - left_bytes_;
+    while (!extents_.empty() && extents_.front().second <= at) extents_.pop_front();
+    const auto [begin, end] =
+        extents_.empty() ? std::pair(file_bytes_, file_bytes_) : extents_.front();
+    const size_t wanted =
+        std::min(buffer_.size(), static_cast<size_t>((at < begin ? begin : end) - at));
+    // libarchive takes the bytes of a hole too, and drops them.
+    const ssize_t got = at < begin
+                            ? static_cast<ssize_t>(wanted)
+                            : TEMP_FAILURE_RETRY(pread(file_.get(), buffer_.data(), wanted, at));
     if (got < 0) return ErrnoStatus(errno, "read");
     if (got == 0) std::memset(buffer_.data(), 0, wanted);
     const size_t count = got == 0 ? wanted : static_cast<size_t>(got);
@@ -307,6 +349,8 @@ class TreePacker::State {
   std::set<std::string> implicit_;
   std::map<std::pair<dev_t, ino_t>, std::string> links_;  // The first name of a file with several.
   UniqueFd file_;                                         // Its content is being copied.
+  std::deque<std::pair<int64_t, int64_t>> extents_;  // The ranges of `file_` that are no holes.
+  int64_t file_bytes_ = 0;
   int64_t left_bytes_ = 0;
   int64_t hole_bytes_ = 0;
   std::string buffer_ = std::string(kPackedPieceBytes, '\0');

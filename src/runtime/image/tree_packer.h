@@ -21,6 +21,7 @@ struct PackOptions {
     kLayer,      // A layer of the store, or the upper directory of an overlay: it has whiteouts.
     kRootfs,     // A root file system on the host. Mount points in it are packed empty.
     kUserFiles,  // A directory or one file on the host. Owners, times and xattrs are dropped.
+    kVolume,     // A volume's directory, with all xattrs, exact times and holes. No whiteouts.
   };
   Source source = Source::kLayer;
   bool limit_holes = false;  // Rejects sparse files whose holes add up to more than 1 GiB.

@@ -1,0 +1,187 @@
+#include "cli/backup.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <filesystem>
+#include <iostream>
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "cli/api_client.h"
+#include "cli/running_cluster.h"
+#include "cluster/operations/backups/backup_restore.h"
+
+namespace skiff::cli {
+namespace {
+
+namespace backups = skiff::cluster;
+
+struct BackupFlags {
+  std::string config;
+  std::string from;
+  std::string name;
+  backups::RestoreOptions restore;
+};
+
+struct OpenedBackups {
+  std::unique_ptr<backups::BackupDestination> destination;
+  std::vector<backups::StoredBackup> all;
+};
+
+absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
+  backups::BackupConfig config;
+  config.directory = flags.from;
+  if (flags.from.empty()) {
+    std::string path = flags.config;
+    if (path.empty()) {
+      const auto dir = FindRunningDataDir(flags.restore.data_dir);
+      const auto answer = dir.ok() ? ApiClient::OfMember(*dir).GetJson("/backups") : dir.status();
+      SKIFF_RETURN_IF_ERROR(Annotate(answer.status(), "give --backup-config or --from"));
+      path = answer->TextOf("config");
+    }
+    SKIFF_ASSIGN_OR_RETURN(config, backups::ReadBackupConfig(path));
+  } else if (std::error_code error; !std::filesystem::is_directory(flags.from, error)) {
+    return absl::NotFoundError("--from: " + flags.from + " is not a directory");
+  }
+  OpenedBackups out{backups::OpenBackupDestination(config, nullptr), {}};
+  SKIFF_ASSIGN_OR_RETURN(out.all, backups::ListBackups(out.destination.get()));
+  return out;
+}
+
+void PrintBackupWarnings(const std::vector<std::string>& warnings) {
+  for (const std::string& warning : warnings) std::cerr << "Warning: " << warning << "\n";
+}
+
+// A machine that started empty after a loss makes backups too, so the newest may be the wrong one.
+absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::StoredBackup>& all,
+                                                   const std::string& name) {
+  const auto chosen = std::find_if(all.rbegin(), all.rend(), [&](const auto& one) {
+    return name.empty() ? one.state == "complete" : one.name == name;
+  });
+  if (chosen == all.rend()) {
+    return absl::NotFoundError(absl::StrCat("the destination has no ",
+                                            name.empty() ? "complete backup" : "backup " + name,
+                                            "; see `skiff backup list`"));
+  }
+  if (chosen->state != "complete" && chosen->state != "partial") {
+    return absl::DataLossError(absl::StrCat("backup ", name, " is ", chosen->state,
+                                            chosen->damage.empty() ? "" : ": ", chosen->damage));
+  }
+  for (const backups::StoredBackup& other : all) {
+    if (!name.empty() || other.state == "unfinished") continue;
+    if (other.id.cluster != chosen->id.cluster) {
+      return absl::FailedPreconditionError(
+          "the destination has backups of several clusters: name one of `skiff backup list`");
+    }
+    if (other.name > chosen->name) {
+      PrintBackupWarnings({"the newer backup " + other.name + " is " + other.state});
+    }
+  }
+  return *chosen;
+}
+
+std::string BackupSize(const backups::BackupManifest& manifest) {
+  return absl::StrFormat("%.1fMi", static_cast<double>(manifest.Bytes()) / (1 << 20));
+}
+
+absl::Status BackupCreate(const BackupFlags& flags) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindRunningDataDir(flags.restore.data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const auto reply, ApiClient::OfMember(dir).Call("POST", "/backups", "{}"));
+  SKIFF_ASSIGN_OR_RETURN(const auto made, backups::BackupManifest::Decode(reply.body));
+  PrintBackupWarnings(made.warnings);
+  if (!made.errors.empty()) {
+    return absl::DataLossError(
+        absl::StrCat("backup ", made.name, " is partial: ", absl::StrJoin(made.errors, "; ")));
+  }
+  std::cout << "created backup " << made.name << " (claims: " << made.CopiedVolumes() << ", "
+            << BackupSize(made) << ")\n";
+  return absl::OkStatus();
+}
+
+absl::Status BackupList(const BackupFlags& flags) {
+  SKIFF_ASSIGN_OR_RETURN(const OpenedBackups opened, OpenBackups(flags));
+  int width = 4;
+  for (const auto& one : opened.all) width = std::max(width, static_cast<int>(one.name.size()));
+  constexpr char kRow[] = "%-*s   %-10s   %-6s   %s\n";
+  std::cout << absl::StrFormat(kRow, width, "NAME", "STATE", "CLAIMS", "SIZE");
+  for (const backups::StoredBackup& one : opened.all) {
+    const backups::BackupManifest& manifest = one.manifest;
+    const bool known = !manifest.files.empty();
+    const std::string claims = absl::StrCat(manifest.CopiedVolumes(), "/", manifest.volumes.size());
+    std::cout << absl::StrFormat(kRow, width, one.name, one.state, known ? claims : "-",
+                                 known ? BackupSize(manifest) : "-");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status BackupVerify(const BackupFlags& flags) {
+  SKIFF_ASSIGN_OR_RETURN(const OpenedBackups opened, OpenBackups(flags));
+  SKIFF_ASSIGN_OR_RETURN(const auto backup, ChooseBackup(opened.all, flags.name));
+  SKIFF_RETURN_IF_ERROR(backups::VerifyBackup(opened.destination.get(), backup.manifest));
+  PrintBackupWarnings(backup.manifest.errors);
+  PrintBackupWarnings(backup.manifest.warnings);
+  std::cout << "backup " << backup.name << " is " << backup.state << " and undamaged\n";
+  return absl::OkStatus();
+}
+
+absl::Status BackupRestore(const BackupFlags& flags) {
+  SKIFF_ASSIGN_OR_RETURN(const OpenedBackups opened, OpenBackups(flags));
+  SKIFF_ASSIGN_OR_RETURN(const auto backup, ChooseBackup(opened.all, flags.name));
+  const auto restored = backups::RestoreBackup(opened.destination.get(), backup, flags.restore);
+  SKIFF_RETURN_IF_ERROR(Annotate(restored.status(), "cannot restore backup " + backup.name));
+  PrintBackupWarnings(backup.manifest.errors);
+  PrintBackupWarnings(backup.manifest.warnings);
+  PrintBackupWarnings(restored->warnings);
+  const std::string& dir = flags.restore.data_dir;
+  std::cout << "restored backup " << backup.name << " into " << dir
+            << " (objects: " << restored->objects << ", claims: " << restored->volumes
+            << ", images: " << restored->images << ")\n";
+  if (!flags.restore.node.empty()) return absl::OkStatus();
+  if (!backup.manifest.missing_images.empty()) {
+    std::cout << "these images must be pulled or loaded again: "
+              << absl::StrJoin(backup.manifest.missing_images, ", ") << "\n";
+  }
+  std::cout << "start it with its former options: skiff "
+            << (restored->member.empty() ? "dev" : "server --name " + restored->member)
+            << " --data-dir " << dir << "\n";
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void AddBackupCommands(CLI::App& app, const std::function<void(const absl::Status&)>& done) {
+  const auto flags = std::make_shared<BackupFlags>();
+  CLI::App* root = app.add_subcommand("backup", "Back up and restore objects and claims' data");
+  root->require_subcommand(1);
+  const auto add = [&](const char* name, const char* help, auto* run) {
+    CLI::App* command = root->add_subcommand(name, help);
+    command->callback([flags, done, run] { done(run(*flags)); });
+    if (run == &BackupCreate) return command;
+    CLI::Option* config = command->add_option("--backup-config", flags->config,
+                                              "The file that names the destination");
+    command->add_option("--from", flags->from, "A directory of backups")->excludes(config);
+    if (run != &BackupList) {
+      command->add_option("backup", flags->name, "Its name; default: the newest complete one");
+    }
+    return command;
+  };
+  std::string& dir = flags->restore.data_dir;
+  for (CLI::App* command : {add("create", "Have the running cluster make a backup", BackupCreate),
+                            add("list", "List the backups, the oldest first", BackupList),
+                            add("verify", "Read a backup and check it", BackupVerify)}) {
+    command->add_option("--data-dir", dir, "Of a server; default: the running one's");
+  }
+  CLI::App* restore = add("restore", "Restore a backup into a new data directory", BackupRestore);
+  restore->add_option("--data-dir", dir, "The directory to restore into")->required();
+  restore->add_option("--encryption-key-file", flags->restore.encryption_key_file,
+                      "The cluster's keys, if it encrypts Secrets");
+  CLI::Option* member = restore->add_option("--name", flags->restore.member,
+                                            "The member to become; default: the backup's");
+  restore->add_option("--node", flags->restore.node, "Restore only the claims of this node")
+      ->excludes(member);
+}
+
+}  // namespace skiff::cli

@@ -1,0 +1,41 @@
+// The file of ClusterOptions::backup_config.
+//
+// Threads: any; reading blocks on the disk.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "api/cron.h"
+
+namespace skiff::cluster {
+
+struct S3Config {
+  std::string endpoint;  // SCHEME://HOST[:PORT]
+  std::string bucket;
+  std::string prefix;  // Empty, or ends with a slash.
+  std::string region;
+  std::string access_key_id;
+  std::string secret_access_key;
+  std::string session_token;
+  std::string ca_pem;
+  bool virtual_hosted = false;
+  size_t part_bytes = 0;
+};
+
+struct BackupConfig {
+  std::optional<api::CronSchedule> schedule;
+  absl::TimeZone zone = absl::UTCTimeZone();
+  size_t keep = 0;
+  bool images = true;
+  std::string directory;  // Empty if the destination is `s3`.
+  S3Config s3;
+};
+
+// Errors name the file and the field.
+absl::StatusOr<BackupConfig> ReadBackupConfig(const std::string& path);
+
+}  // namespace skiff::cluster

@@ -1,0 +1,336 @@
+#include "cluster/operations/backups/backup_restore.h"
+
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "api/json_value.h"
+#include "base/clock.h"
+#include "base/list_directory.h"
+#include "cluster/data_dir_mount.h"
+#include "cluster/membership/members.h"
+#include "cluster/nodes/images.h"
+#include "cluster/operations/backups/volume_unpacker.h"
+#include "cluster/recovery/stopped_data_dir.h"
+#include "cluster/serving/secret_file.h"
+#include "node/sized_volume.h"
+#include "node/storage_volumes.h"
+#include "runtime/file_tree.h"
+#include "runtime/image/digest.h"
+#include "runtime/image/manifest.h"
+#include "runtime/image/staging.h"
+#include "runtime/rootless/id_mapping.h"
+#include "store/snapshot_file.h"
+
+namespace skiff::cluster {
+namespace {
+
+// A sole member adopts the address that it is started with.
+constexpr char kRestoredPeerAddress[] = "127.0.0.1:2380";
+
+absl::Status MakeRestoreDirectory(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::create_directories(path, error)) chmod(path.c_str(), 0700);
+  return error ? ErrnoStatus(error.value(), "create " + path) : absl::OkStatus();
+}
+
+class BackupRestore {
+ public:
+  BackupRestore(BackupDestination* destination, const StoredBackup& backup,
+                const RestoreOptions& options)
+      : destination_(destination),
+        manifest_(backup.manifest),
+        options_(options),
+        dir_(options.data_dir),
+        staging_(dir_ + "/backup.restoring"),
+        marker_(store::RestoreInProgress(StoreOf(dir_))) {
+    result_.member = options.member.empty() ? backup.id.member : options.member;
+  }
+
+  absl::StatusOr<RestoreResult> Run() {
+    SKIFF_RETURN_IF_ERROR(ChooseVolumes());
+    // A missing directory cannot be locked, so the lock is taken again once it exists.
+    SKIFF_RETURN_IF_ERROR(StoppedDataDir::Lock(dir_).status());
+    SKIFF_RETURN_IF_ERROR(CheckDataDirMounted(dir_));
+    SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(dir_));
+    SKIFF_ASSIGN_OR_RETURN(const StoppedDataDir lock, StoppedDataDir::Lock(dir_));
+    SKIFF_RETURN_IF_ERROR(PrepareDirectory());
+    if (const absl::Status staged = Stage(); !staged.ok()) {
+      runtime::RemoveTree(staging_).IgnoreError();
+      if (whole()) rmdir(marker_.c_str());
+      return staged;
+    }
+    SKIFF_RETURN_IF_ERROR(Publish());
+    SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(staging_));
+    return result_;
+  }
+
+ private:
+  bool whole() const { return options_.node.empty(); }
+  std::string VolumesOf(const BackupVolume& volume) const {
+    return node::LocalPathDir(dir_ + "/nodes/" + volume.node);
+  }
+  runtime::ByteSource Open(const std::string& file) const {
+    return ReadBackupFile(destination_, manifest_, file);
+  }
+
+  absl::StatusOr<std::string> ReadWhole(const std::string& file) const {
+    std::string out;
+    for (const runtime::ByteSource source = Open(file);;) {
+      SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, source());
+      if (piece.empty()) return out;
+      absl::StrAppend(&out, piece);
+    }
+  }
+
+  // A server's nodes are named after it, and volumes belong to nodes by name.
+  absl::Status ChooseVolumes() {
+    if (!result_.member.empty()) SKIFF_RETURN_IF_ERROR(CheckMemberName(result_.member));
+    const std::string prefix = result_.member.empty() ? "node-" : result_.member + "-node-";
+    std::set<std::string> elsewhere;
+    for (const BackupVolume& volume : manifest_.volumes) {
+      if (volume.state != "copied" && volume.state != "empty") continue;
+      absl::string_view rest = volume.node;
+      uint32_t number = 0;
+      if (whole() ? absl::ConsumePrefix(&rest, prefix) && absl::SimpleAtoi(rest, &number)
+                  : volume.node == options_.node) {
+        volumes_.push_back(volume);
+      } else {
+        elsewhere.insert(volume.node);
+      }
+    }
+    if (!whole()) {
+      if (!volumes_.empty()) return absl::OkStatus();
+      return absl::NotFoundError(
+          absl::StrCat("it has no volume of node ", options_.node,
+                       "; it has those of: ", absl::StrJoin(elsewhere, ", ")));
+    }
+    for (const std::string& node : elsewhere) {
+      result_.warnings.push_back(absl::StrCat(
+          "the claims of node ", node, " were not restored here; if its disk is lost, run `skiff ",
+          "backup restore --node ", node, "` on its machine"));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status PrepareDirectory() {
+    // No cluster has run on what an interrupted restore has published, so that can be replaced.
+    const bool repeated = whole() && !HasStore(dir_) && access(marker_.c_str(), F_OK) == 0 &&
+                          access((staging_ + "/publishing").c_str(), F_OK) == 0;
+    if (whole() && !repeated && HoldsCluster(dir_)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("data directory ", dir_, " holds a cluster: restore into a new directory, ",
+                       "or erase this one with `skiff reset --delete-data`"));
+    }
+    if (repeated) SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(dir_ + "/member"));
+    for (const BackupVolume& volume : volumes_) {
+      const std::string path = VolumesOf(volume) + "/" + volume.handle;
+      if (repeated) SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(path));
+      if (ListDirectory(path).empty()) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat(path, " already has data of claim ", volume.claim, ": move it away first"));
+    }
+    umount2((staging_ + "/mount").c_str(), MNT_DETACH);
+    SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(staging_));
+    return MakeRestoreDirectory(staging_);
+  }
+
+  absl::Status Stage() {
+    if (whole()) {
+      SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(marker_));
+      SKIFF_RETURN_IF_ERROR(ReadAuthority());
+      SKIFF_RETURN_IF_ERROR(StageSnapshot());
+    }
+    for (const BackupVolume& volume : volumes_) {
+      SKIFF_RETURN_IF_ERROR(Annotate(StageVolume(volume), "claim " + volume.claim));
+    }
+    return whole() ? LoadImages() : absl::OkStatus();
+  }
+
+  absl::Status ReadAuthority() {
+    SKIFF_ASSIGN_OR_RETURN(const auto keys, store::SecretKeys::Load(options_.encryption_key_file));
+    SKIFF_ASSIGN_OR_RETURN(const std::string stored, ReadWhole("authority"));
+    const absl::StatusOr<std::string> plain = keys.Decrypt("backup authority", stored);
+    SKIFF_RETURN_IF_ERROR(Annotate(plain.status(), "give the cluster's --encryption-key-file"));
+    SKIFF_ASSIGN_OR_RETURN(api::JsonValue json, api::JsonValue::Parse(*plain));
+    authority_ = {json.TextOf("certificate"), json.TextOf("key")};
+    if (!json.is_object() || json.Member("ofMembers").boolean() == result_.member.empty()) {
+      authority_ = {};
+    }
+    if (authority_.key_pem.empty()) {
+      result_.warnings.emplace_back("the cluster gets a new CA: workers must join again");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status StageSnapshot() const {
+    const std::string path = staging_ + "/snapshot";
+    const UniqueFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    if (!file.valid()) return ErrnoStatus(errno, path);
+    for (const runtime::ByteSource source = Open("snapshot");;) {
+      SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, source());
+      if (piece.empty()) return store::VerifySnapshot(path).status();
+      SKIFF_RETURN_IF_ERROR(runtime::WriteAllTo(file.get(), piece));
+    }
+  }
+
+  absl::Status StageVolume(const BackupVolume& volume) {
+    const std::string dir = staging_ + "/" + volume.handle;
+    const auto create = [&dir] {
+      const bool made = mkdir(dir.c_str(), 0777) == 0 && chmod(dir.c_str(), 0777) == 0;
+      return made ? absl::OkStatus() : ErrnoStatus(errno, dir);
+    };
+    SKIFF_RETURN_IF_ERROR(create());
+    if (volume.state == "empty") {
+      result_.warnings.push_back("claim " + volume.claim + " was excluded or unused, and is empty");
+      return absl::OkStatus();
+    }
+    std::vector<std::string> warnings;
+    const int64_t size = volume.enforced_bytes;
+    absl::Status status = Unpack(volume, dir, size, &warnings);
+    // A new file system can have more metadata than one that grew to the same size.
+    if (size > 0 && absl::IsResourceExhausted(status)) {
+      SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(dir));
+      SKIFF_RETURN_IF_ERROR(create());
+      warnings.emplace_back("it was full, so its file system is now larger than its size");
+      status = Unpack(volume, dir, size + size / 4 + (8 << 20), &warnings);
+    }
+    for (const std::string& warning : warnings) {
+      result_.warnings.push_back("claim " + volume.claim + ": " + warning);
+    }
+    ++result_.volumes;
+    return status;
+  }
+
+  absl::Status Unpack(const BackupVolume& volume, const std::string& dir, int64_t enforced_bytes,
+                      std::vector<std::string>* warnings) const {
+    if (enforced_bytes <= 0) return UnpackVolume(Open(volume.file()), dir, warnings);
+    const std::string mount_point = staging_ + "/mount";
+    const auto data = node::MountSizedVolume(dir, enforced_bytes, mount_point);
+    absl::Status status =
+        data.ok() ? UnpackVolume(Open(volume.file()), *data, warnings) : data.status();
+    if (status.ok()) status = SyncFileSystem(mount_point);
+    umount2(mount_point.c_str(), MNT_DETACH);
+    return status;
+  }
+
+  static absl::Status SyncFileSystem(const std::string& dir) {
+    const UniqueFd fd(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    return fd.valid() && syncfs(fd.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, dir);
+  }
+
+  absl::Status StageLayer(const std::string& diff_id, const runtime::Staging& staging) const {
+    const std::string hex = runtime::DigestHex(diff_id);
+    const std::string dir = staging.path() + "/" + hex;
+    if (mkdir(dir.c_str(), 0755) != 0) {
+      return errno == EEXIST ? absl::OkStatus() : ErrnoStatus(errno, dir);
+    }
+    SKIFF_ASSIGN_OR_RETURN(const runtime::UnpackedLayer layer,
+                           runtime::UnpackLayer(Open("layer-" + hex + ".tar.gz"), dir, nullptr));
+    SKIFF_RETURN_IF_ERROR(staging.AddFile(hex + ".size", absl::StrCat(layer.size_bytes)));
+    return staging.AddFile(hex + ".implicit",
+                           absl::StrJoin(layer.implicit_dirs, std::string(1, '\0')));
+  }
+
+  absl::Status LoadImages() {
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadWhole("images.json"));
+    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue list, api::JsonValue::Parse(text));
+    if (list.items().empty()) return absl::OkStatus();
+    SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImages(std::filesystem::absolute(dir_).string()));
+    SKIFF_ASSIGN_OR_RETURN(const auto staging, store->NewStaging());
+    std::vector<runtime::NewImage> images;
+    for (const api::JsonValue& entry : list.items()) {
+      const auto words = [&entry](const char* field) -> std::vector<std::string> {
+        return absl::StrSplit(entry.TextOf(field), ' ', absl::SkipEmpty());
+      };
+      runtime::NewImage& image = images.emplace_back();
+      image.config = entry.TextOf("config");
+      image.names = words("names");
+      image.aliases = words("aliases");
+      image.digest = ParseReference(entry.TextOf("digest")).value_or(ImageReference()).digest;
+      SKIFF_ASSIGN_OR_RETURN(const runtime::ImageLayers layers,
+                             runtime::ParseImageLayers(image.config, words("layers").size()));
+      image.diff_ids = layers.diff_ids;
+      for (const std::string& diff_id : image.diff_ids) {
+        if (!store->HasLayer(diff_id)) SKIFF_RETURN_IF_ERROR(StageLayer(diff_id, *staging));
+      }
+    }
+    result_.images = images.size();
+    return store->Commit(*staging, images).status();
+  }
+
+  absl::Status Publish() {
+    SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(staging_ + "/publishing"));
+    SKIFF_RETURN_IF_ERROR(SyncFileSystem(dir_));
+    for (const BackupVolume& volume : volumes_) {
+      SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(VolumesOf(volume)));
+      const std::string from = staging_ + "/" + volume.handle;
+      const std::string to = VolumesOf(volume) + "/" + volume.handle;
+      // Moving a directory takes the right to write to it.
+      SKIFF_RETURN_IF_ERROR(runtime::AsFileOwner([&] {
+        return rename(from.c_str(), to.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, to);
+      }));
+    }
+    SKIFF_RETURN_IF_ERROR(SyncFileSystem(dir_));
+    if (!whole()) return absl::OkStatus();
+    SKIFF_RETURN_IF_ERROR(PublishAuthority());
+    std::optional<MemberOptions> member;
+    if (!result_.member.empty()) member = {result_.member, kRestoredPeerAddress, "", ""};
+    SKIFF_ASSIGN_OR_RETURN(const SnapshotInfo restored,
+                           Cluster::RestoreSnapshot(staging_ + "/snapshot", dir_, member));
+    result_.objects = restored.objects;
+    return absl::OkStatus();
+  }
+
+  // The new cluster ID keeps former members out.
+  absl::Status PublishAuthority() const {
+    if (authority_.key_pem.empty()) return absl::OkStatus();
+    if (result_.member.empty()) {
+      SKIFF_RETURN_IF_ERROR(WriteSecretFile(dir_ + "/pki/ca.key", authority_.key_pem));
+      return WriteSecretFile(dir_ + "/pki/ca.crt", authority_.certificate_pem);
+    }
+    Rng rng = Rng::FromSystem();
+    MemberIdentity old;
+    old.cluster_id = rng.Next();
+    old.authority = authority_;
+    SKIFF_ASSIGN_OR_RETURN(MemberIdentity made, NewMember(old, result_.member, kRestoredPeerAddress,
+                                                          {}, SystemClock().Now(), &rng));
+    made.fresh = true;
+    return SaveIdentity(made, dir_ + "/member");
+  }
+
+  BackupDestination* const destination_;
+  const BackupManifest& manifest_;
+  const RestoreOptions& options_;
+  const std::string dir_;
+  const std::string staging_;
+  const std::string marker_;
+  std::vector<BackupVolume> volumes_;
+  TlsIdentity authority_;
+  RestoreResult result_;
+};
+
+}  // namespace
+
+absl::StatusOr<RestoreResult> RestoreBackup(BackupDestination* destination,
+                                            const StoredBackup& backup,
+                                            const RestoreOptions& options) {
+  return BackupRestore(destination, backup, options).Run();
+}
+
+absl::Status VerifyBackup(BackupDestination* destination, const BackupManifest& manifest) {
+  for (const auto& [file, facts] : manifest.files) {
+    SKIFF_RETURN_IF_ERROR(
+        runtime::DigestOfSource(ReadBackupFile(destination, manifest, file)).status());
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace skiff::cluster

@@ -1,0 +1,28 @@
+// Writes one backup: the snapshot, the CA, the volumes between their hooks, and the loaded images.
+//
+// Threads: any but an event loop; blocks.
+#pragma once
+
+#include <string>
+
+#include "cluster/operations/backups/backup_manifest.h"
+#include "cluster/operations/backups/backups.h"
+#include "store/store.h"
+
+namespace skiff::cluster {
+
+struct BackupJob {
+  const BackupSources& sources;
+  const store::Snapshot& state;
+  BackupDestination* destination;
+  const http::Cancellation* cancellation;
+  std::string home;
+  std::string name;
+  bool images;
+};
+
+// A volume that cannot be read, or a failed hook, is an entry of the manifest's `errors`. After an
+// error of this function the backup has no manifest, and the caller removes its files.
+absl::StatusOr<BackupManifest> WriteBackup(const BackupJob& job);
+
+}  // namespace skiff::cluster
