@@ -1,0 +1,73 @@
+"""Backups to SeaweedFS ($WEED), which checks the signatures. run_s3.sh starts this."""
+
+import hashlib
+import json
+import os
+import pathlib
+import subprocess
+
+from backup_case import BackupCase, skiff
+
+import support
+from support import eventually
+
+ENDPOINT = "http://127.0.0.1:8333"
+
+
+def peak_bytes(server):
+    status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
+    return int(status.split("VmHWM:")[1].split()[0]) << 10
+
+
+class S3Test(BackupCase):
+    def start_storage(self):
+        users = self.directory / "users.json"
+        users.write_text(json.dumps({"identities": [{
+            "name": "skiff", "credentials": [{"accessKey": "id", "secretKey": "secret/+"}],
+            "actions": ["Admin", "Read", "Write", "List"]}]}))
+        (self.directory / "weed").mkdir()
+        with open(self.directory / "weed.log", "wb") as log:
+            weed = subprocess.Popen(
+                [os.environ["WEED"], "server", "-ip=127.0.0.1", "-dir=.", "-s3", "-volume.max=50",
+                 "-master.volumeSizeLimitMB=64", f"-s3.config={users}"],
+                cwd=self.directory / "weed", stdout=log, stderr=log)
+        self.addCleanup(weed.wait)
+        self.addCleanup(weed.kill)
+        create = ["curl", "--fail", "--silent", "--noproxy", "*", "--request", "PUT", "--user",
+                  "id:secret/+", "--aws-sigv4", "aws:amz:us-east-1:s3", "--header",
+                  f"x-amz-content-sha256: {hashlib.sha256().hexdigest()}", f"{ENDPOINT}/bucket"]
+        eventually(lambda: subprocess.run(create, check=False).returncode == 0, patience=120,
+                   interval=1)
+        return weed
+
+    def test_backup_retention_and_restore(self):
+        with self.host.entered():
+            weed = self.start_storage()
+            s3 = {"endpoint": ENDPOINT, "bucket": "bucket", "prefix": "site/one", "partSizeMiB": 5,
+                  "accessKeyID": "id", "secretAccessKey": "secret/+"}
+            self.configure(s3={**s3, "secretAccessKey": "wrong"})
+            self.assertIn("SignatureDoesNotMatch",
+                          skiff("backup", "list", "--backup-config", self.config, code=1))
+            self.configure(s3=s3, keep=1)
+            server = self.server_with_image()
+            data = self.run_pod(server, "db")
+            self.create(server)
+            first, before = self.listed(), peak_bytes(server)
+            (data / "rows").write_bytes(rows := os.urandom(100 << 20))
+            self.create(server)
+            growth = peak_bytes(server) - before
+            print(f"peak memory grew by {growth >> 20} MiB")
+            self.assertLess(growth, 50 << 20)
+            self.assertEqual(list(self.listed().values()), ["complete"])
+            self.assertNotEqual(self.listed(), first)
+            self.restore("new")
+            restored = self.directory / "new" / data.relative_to(server.data) / "rows"
+            self.assertTrue(restored.read_bytes() == rows)
+            weed.kill()
+            weed.wait()
+            self.assertIn("connection refused", self.create(server, code=1))
+            eventually(lambda: "connection refused" in self.events(server, "BackupFailed"))
+
+
+if __name__ == "__main__":
+    support.main()
