@@ -194,7 +194,7 @@ class ScheduledBackups final : public Backups {
     }
   }
 
-  // Returns the time of the latest backup in the destination, or now if it has none.
+  // Returns the time of the last complete backup, or else of the cluster's creation.
   absl::Time ReadLastBackup() {
     const absl::Time now = clock_.Now();
     const auto own = ListOwn(OpenBackupDestination(config_, &stop_).get());
@@ -204,7 +204,11 @@ class ScheduledBackups final : public Backups {
     }
     const auto last = std::find_if(own->rbegin(), own->rend(),
                                    [](const auto& one) { return one.state == "complete"; });
-    if (last == own->rend()) return now;
+    if (last == own->rend()) {
+      const api::ObjectPtr system = SystemNamespace();
+      if (system == nullptr) return now;
+      return absl::FromUnixSeconds(system->meta().creation_timestamp().seconds());
+    }
     const double seconds = absl::ToDoubleSeconds(last->id.time - absl::UnixEpoch());
     LastSuccess().Set(std::max(seconds, LastSuccess().Value()));
     return std::min(last->id.time, now);
