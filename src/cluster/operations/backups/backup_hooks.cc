@@ -39,7 +39,9 @@ struct HookProcess {
 
   void Finish(const absl::StatusOr<int>& code) {
     const MutexLock lock(&mutex);
-    end = !code.ok()   ? absl::UnavailableError(code.status().message())
+    const bool not_started = absl::IsFailedPrecondition(code.status());
+    end = not_started  ? code.status()
+          : !code.ok() ? absl::UnavailableError(code.status().message())
           : *code == 0 ? absl::OkStatus()
                        : absl::UnknownError(absl::StrCat("exit code ", *code, ": ",
                                                          absl::StripAsciiWhitespace(output)));
@@ -121,7 +123,8 @@ void BackupHooks::Save() const {
 }
 
 absl::Status BackupHooks::Before(const std::string& pod) {
-  if (!due_.insert(pod).second) return absl::OkStatus();
+  if (!begun_.insert(pod).second) return absl::OkStatus();
+  due_.insert(pod);
   Save();
   return Run(pod, "pre-hook");
 }
@@ -129,6 +132,7 @@ absl::Status BackupHooks::Before(const std::string& pod) {
 absl::Status BackupHooks::After(const std::string& pod) {
   if (!due_.contains(pod)) return absl::OkStatus();
   absl::Status status = Run(pod, "post-hook");
+  if (absl::IsUnavailable(status)) return status;
   due_.erase(pod);
   Save();
   return status;

@@ -22,9 +22,9 @@ class BackupHooks {
 
   static bool HasHooks(const corev1::Pod& pod);
 
-  // Does nothing if the pod's post-hook is due. kNotFound: the container does not run.
+  // Runs a pod's pre-hook once. kNotFound: the container does not run.
   absl::Status Before(const std::string& pod);
-  // Runs the post-hook if it is due, also after a cancellation.
+  // Runs the post-hook if it is due, also after a cancellation. After kUnavailable it stays due.
   absl::Status After(const std::string& pod);
   std::set<std::string> due() const { return due_; }
 
@@ -35,6 +35,7 @@ class BackupHooks {
   const BackupSources& sources_;
   const std::string file_;
   const http::Cancellation* const cancellation_;
+  std::set<std::string> begun_;
   std::set<std::string> due_;
 };
 

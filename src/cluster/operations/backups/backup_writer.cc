@@ -50,13 +50,13 @@ class BackupWriter {
   absl::StatusOr<BackupManifest> Write() {
     SKIFF_RETURN_IF_ERROR(StoreSnapshot());
     SKIFF_RETURN_IF_ERROR(StoreAuthority());
+    SKIFF_RETURN_IF_ERROR(StoreImages());  // First, so that a failure here runs no hooks.
     absl::Status copied = StoreVolumes();
     for (const std::string& pod : hooks_.due()) NoteHook(hooks_.After(pod));
     if (!copied.ok()) {
       manifest_.errors.emplace(manifest_.errors.begin(), copied.message());
       return absl::Status(copied.code(), absl::StrJoin(manifest_.errors, "; "));
     }
-    SKIFF_RETURN_IF_ERROR(StoreImages());
     SKIFF_RETURN_IF_ERROR(job_.destination->Put(job_.name + "/" + kBackupManifestFile,
                                                 BackupTextSource(manifest_.Encode())));
     return manifest_;
@@ -127,9 +127,10 @@ class BackupWriter {
   }
 
   void NoteHook(const absl::Status& status) {
-    if (status.ok()) return;
-    (absl::IsNotFound(status) ? manifest_.warnings : manifest_.errors)
-        .emplace_back(status.message());
+    auto& list = absl::IsNotFound(status) ? manifest_.warnings : manifest_.errors;
+    if (!status.ok() && (list.empty() || list.back() != status.message())) {
+      list.emplace_back(status.message());
+    }
   }
 
   // A pod's hooks run once, around all of its claims.
@@ -240,15 +241,16 @@ class BackupWriter {
           const std::shared_ptr<ProcessStream> stream = *std::move(opened);
           feed->Attach([stream](bool paused) { stream->PauseOutput(paused); });
         });
-    std::optional<absl::StatusOr<absl::string_view>> first = reader.Read();
-    *unreadable = first->status();
-    if (!first->ok() || (*first)->empty()) return absl::OkStatus();
-    const absl::Status stored = Store(entry->file(), GzippedSource([&] {
-                                        auto piece = first ? *first : reader.Read();
-                                        first.reset();
-                                        unreadable->Update(piece.status());
-                                        return piece;
-                                      }));
+    absl::StatusOr<absl::string_view> piece = reader.Read();
+    *unreadable = piece.status();
+    if (!piece.ok() || piece->empty()) return absl::OkStatus();
+    bool first = true;
+    const auto tar = [&] {
+      if (!std::exchange(first, false)) piece = reader.Read();
+      unreadable->Update(piece.status());
+      return piece;
+    };
+    const absl::Status stored = Store(entry->file(), GzippedSource(tar));
     if (stored.ok()) entry->state = "copied";
     return unreadable->ok() ? stored : absl::OkStatus();
   }

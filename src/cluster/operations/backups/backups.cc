@@ -67,10 +67,7 @@ class ScheduledBackups final : public Backups {
     LastSuccess();
     Count("success");
     Count("failure");
-    Executor::Task follow = [this] {
-      RunDueHooks();
-      FollowSchedule();
-    };
+    Executor::Task follow = [this] { FollowSchedule(); };
     return thread_->TryRun(&follow) ? absl::OkStatus()
                                     : absl::ResourceExhaustedError("cannot start a thread");
   }
@@ -182,15 +179,14 @@ class ScheduledBackups final : public Backups {
     return made;
   }
 
-  // Runs the post-hooks of a backup whose process was killed.
+  // Runs the post-hooks of a backup whose process was killed, or whose node was unreachable.
   void RunDueHooks() {
     const MutexLock lock(&running_);
     BackupHooks hooks(sources_, home_, &stop_);
-    // The nodes adopt their pods meanwhile.
-    if (hooks.due().empty() || !stop_.Sleep(absl::Seconds(3))) return;
     for (const std::string& pod : hooks.due()) {
+      if (stop_.cancelled()) return;
       const absl::Status ran = hooks.After(pod);
-      if (!ran.ok()) Report("BackupFailed", absl::StrCat("after a restart: ", ran.message()));
+      if (!ran.ok()) Report("BackupFailed", absl::StrCat("after the backup: ", ran.message()));
     }
   }
 
@@ -219,16 +215,21 @@ class ScheduledBackups final : public Backups {
   }
 
   void FollowSchedule() {
-    std::optional<absl::Time> due;  // Unset while another member leads.
+    bool led = false;
+    absl::Time due;
+    // The nodes adopt their pods first.
+    absl::Duration hooks_at = clock_.Monotonic() + absl::Seconds(3);
     while (stop_.Sleep(absl::Milliseconds(500))) {
-      if (!sources_.control_plane->leads()) {
-        due.reset();
-        continue;
+      if (clock_.Monotonic() >= hooks_at) {
+        RunDueHooks();
+        hooks_at = clock_.Monotonic() + absl::Seconds(15);
       }
-      if (!due) due = std::max(NextAfter(ReadLastBackup()), clock_.Now() + kBackupCatchUpDelay);
+      const bool elected = !std::exchange(led, sources_.control_plane->leads());
+      if (!led) continue;
+      if (elected) due = std::max(NextAfter(ReadLastBackup()), clock_.Now() + kBackupCatchUpDelay);
       const absl::Time now = clock_.Now();
-      due = std::min(*due, NextAfter(now));  // The clock may have been set back.
-      if (now < *due) continue;
+      due = std::min(due, NextAfter(now));  // The clock may have been set back.
+      if (now < due) continue;
       Create().IgnoreError();  // It has been reported.
       due = NextAfter(clock_.Now());
     }
