@@ -104,7 +104,8 @@ class DirectoryTest(BackupCase):
         new.words.remove("a")
         new.start()
         former_admin = machines.Api(new.address, old.admin_pem, enter=self.host.entered)
-        self.assertEqual(base64.b64decode(former_admin.get(f"{SECRETS}/s")["data"]["k"]), b"hunter2")
+        secret = former_admin.get(f"{SECRETS}/s")
+        self.assertEqual(base64.b64decode(secret["data"]["k"]), b"hunter2")
         eventually(lambda: new.api.ask("GET", f"{machines.PODS}/sized/log")[1], "rows: 42\n")
         eventually(lambda: self.metric(new, LAST_SUCCESS) > 0)
 
@@ -124,7 +125,8 @@ class DirectoryTest(BackupCase):
         for file in list(backup.iterdir()):
             good = file.read_bytes()
             middle = len(good) // 2
-            for bad in (good[:middle], good[:middle] + bytes([good[middle] ^ 1]) + good[middle + 1:]):
+            flipped = good[:middle] + bytes([good[middle] ^ 1]) + good[middle + 1:]
+            for bad in (good[:middle], flipped):
                 file.write_bytes(bad)
                 assert_refused(file.name)
             self.assertIn(file.name, skiff("backup", "verify", "--from", self.backups, backup.name,
