@@ -230,6 +230,16 @@ void TlsSession::ReadPeer() {
       absl::string_view(reinterpret_cast<const char*>(digest), sizeof digest));
 }
 
+std::string TlsSession::peer_certificate() const {
+  X509* const certificate = established_ ? SSL_get0_peer_certificate(ssl_.get()) : nullptr;
+  unsigned char* der = nullptr;
+  const int size = certificate == nullptr ? 0 : i2d_X509(certificate, &der);
+  if (size <= 0) return "";
+  std::string out(reinterpret_cast<char*>(der), static_cast<size_t>(size));
+  OPENSSL_free(der);
+  return out;
+}
+
 bool TlsSession::peer_has_expired() const { return SystemClock().Now() > peer_expires_; }
 
 absl::string_view TlsSession::protocol() const {

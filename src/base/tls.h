@@ -95,6 +95,9 @@ class TlsSession {
   bool peer_has_expired() const;
   // The SHA-256 of the whole of it, in hex.
   const std::string& peer_digest() const { return peer_digest_; }
+  // The certificate in DER, even if it was not verified; empty if there is none. The other side has
+  // proved that it holds the key.
+  std::string peer_certificate() const;
   // Agreed on by ALPN; empty: none. Once established.
   absl::string_view protocol() const;
 

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <iostream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -130,7 +131,31 @@ class Opening {
     return why.ok() ? closed : why;
   }
 
+  // Rewrites the kubeconfig after a rotation of the client CA.
+  void RefreshKubeconfig() {
+    MutexLock lock(&mutex_);
+    if (!done_ || !status_.ok()) return;
+    const absl::Status status = PublishKubeconfig(*cluster_);
+    if (!status.ok()) std::cerr << "Warning: " << status.message() << std::endl;
+  }
+
  private:
+  // Does nothing unless the kubeconfig has changed.
+  absl::Status PublishKubeconfig(const Cluster& cluster) {
+    const std::string text = cluster.kubeconfig();
+    if (std::exchange(published_, text) == text) return absl::OkStatus();
+    absl::Status merged = MergeIntoKubeconfig(kubeconfig_, text);
+    record_.emplace();
+    // A service without a home directory runs all the same.
+    const absl::Status recorded =
+        record_->Publish({cluster.url(), cluster.data_dir(), kubeconfig_, text});
+    if (merged.ok() && !recorded.ok()) {
+      std::cerr << "Warning: other commands need --kubeconfig and --data-dir to find this cluster: "
+                << recorded.message() << std::endl;
+    }
+    return merged;
+  }
+
   absl::Status Open() {
     const bool member = options_.member.has_value();
     SKIFF_ASSIGN_OR_RETURN(std::unique_ptr<Cluster> opened, Cluster::Open(std::move(options_)));
@@ -140,17 +165,11 @@ class Opening {
       cluster_ = std::move(opened);
       changed_.NotifyAll();
     }
-    SKIFF_RETURN_IF_ERROR(MergeIntoKubeconfig(kubeconfig_, cluster->kubeconfig()));
-    // A service without a home directory runs all the same.
-    const absl::Status published =
-        record_.Publish({cluster->url(), cluster->data_dir(), kubeconfig_, cluster->kubeconfig()});
-    if (!published.ok()) {
-      std::cerr << "Warning: other commands need --kubeconfig and --data-dir to find this cluster: "
-                << published.message() << std::endl;
-    }
+    SKIFF_RETURN_IF_ERROR(PublishKubeconfig(*cluster));
     if (member) {
       SKIFF_ASSIGN_OR_RETURN(const bool serves, AwaitServing(cluster));
       if (!serves) return absl::OkStatus();
+      SKIFF_RETURN_IF_ERROR(PublishKubeconfig(*cluster));
     }
     std::cout << "ready at " << cluster->url() << " (export KUBECONFIG=" << kubeconfig_ << ")"
               << std::endl;
@@ -188,7 +207,8 @@ class Opening {
   ClusterOptions options_;
   const std::string kubeconfig_;
   const ServiceNotifier notifier_;
-  RunningClusterRecord record_;
+  std::optional<RunningClusterRecord> record_;
+  std::string published_;
   Mutex mutex_;
   CondVar changed_;
   bool done_ ABSL_GUARDED_BY(mutex_) = false;
@@ -197,11 +217,14 @@ class Opening {
   std::unique_ptr<Cluster> cluster_ ABSL_GUARDED_BY(mutex_);
 };
 
-int AwaitSignal(const sigset_t& signals) {
+int AwaitSignal(const sigset_t& signals, Opening* opening) {
   SpareMemory memory;
   const timespec pause = {2, 0};
   int signal = -1;
-  for (; signal < 0; signal = sigtimedwait(&signals, nullptr, &pause)) memory.Return();
+  for (; signal < 0; signal = sigtimedwait(&signals, nullptr, &pause)) {
+    memory.Return();
+    opening->RefreshKubeconfig();
+  }
   return signal;
 }
 
@@ -227,7 +250,7 @@ absl::Status Serve(ClusterOptions options, std::string kubeconfig, bool stop_pod
   ThreadPool opener(1);
   opener.Run([&opening] { opening.Run(); });
   int signal = SIGUSR1;
-  while (signal == SIGUSR1 && !opening.failed()) signal = AwaitSignal(signals);
+  while (signal == SIGUSR1 && !opening.failed()) signal = AwaitSignal(signals, &opening);
   absl::Status ended = opening.End(stop_pods);
   if (absl::IsDeadlineExceeded(ended) && !opening.failed()) {
     std::cerr << "skiff: " << ended.message() << std::endl;

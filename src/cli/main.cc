@@ -5,6 +5,7 @@
 
 #include "cli/arguments.h"
 #include "cli/backup.h"
+#include "cli/certificate.h"
 #include "cli/commands.h"
 #include "cli/compose/compose.h"
 #include "cli/container_commands.h"
@@ -638,6 +639,8 @@ int main(int argc, char** argv) {
   skiff::cli::DefineDashboard(
       AddClient(app, args, "dashboard", "Serve the web dashboard and print a login link"),
       &args.common, [&args](const absl::Status& status) { args.result = Report(status); });
+  skiff::cli::DefineCertificateCommands(
+      &app, [&args](const absl::Status& status) { args.result = Report(status); });
   AddImages(app, args);
   AddCompose(app, args);
   AddConvert(app, args);

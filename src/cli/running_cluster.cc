@@ -139,6 +139,14 @@ absl::Status RunningClusterRecord::Publish(const RunningCluster& cluster) {
   return absl::OkStatus();
 }
 
+std::optional<RunningCluster> RunningClusterIn(const std::string& data_dir) {
+  for (const RunningCluster& cluster : ReadRecords(/*remove_stale=*/false)) {
+    std::error_code error;
+    if (std::filesystem::equivalent(cluster.data_dir, data_dir, error)) return cluster;
+  }
+  return std::nullopt;
+}
+
 absl::StatusOr<client::RestConfig> FindCluster(client::KubeconfigOptions options) {
   // With --server, the credentials of the running cluster would go to another server.
   if (!options.path.empty() || !Variable("KUBECONFIG").empty() || !options.server.empty()) {

@@ -7,6 +7,7 @@
 // Threads: one at a time. The functions block on disk.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -37,6 +38,9 @@ class RunningClusterRecord {
   std::string path_;
   UniqueFd lock_;
 };
+
+// The record of the cluster that runs in `data_dir`, if this user has started it.
+std::optional<RunningCluster> RunningClusterIn(const std::string& data_dir);
 
 // client::LoadKubeconfig, except that the running cluster comes before ~/.kube/config.
 // kFailedPrecondition: several run, and neither ~/.kube/skiff nor ~/.kube/config selects one.

@@ -7,6 +7,7 @@
 #include "cluster/objects/log_stream.h"
 #include "cluster/objects/subscription.h"
 #include "cluster/operations/backups/backups.h"
+#include "cluster/serving/client_ca_rotation.h"
 #include "cluster/workloads/job_result.h"
 
 namespace skiff {
@@ -38,7 +39,9 @@ absl::Status LocalCluster::Close(bool stop_pods) {
   // Before the API closes, because preStop hooks and exiting programs may call it.
   if (nodes_ != nullptr && stop_pods) nodes_->StopPodsOnce();
   admin_.reset();
+  if (client_ca_rotation_ != nullptr) client_ca_rotation_->Stop();
   if (api_threads_ != nullptr) api_threads_->Close();
+  if (api_threads_ == nullptr) access_.reset();  // It may be reading the store.
   if (kubelet_ports_ != nullptr) kubelet_ports_->Close();
   if (member_kubelet_ != nullptr) member_kubelet_->Close();
   StopControllers();

@@ -4,11 +4,23 @@
 #include "base/status.h"
 #include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
+#include "cluster/serving/client_ca_rotation.h"
+#include "cluster/serving/sign_in.h"
 #include "cluster/workers/join_token_records.h"
 #include "cluster/workers/server_leases.h"
 #include "http/bind.h"
 
 namespace skiff::cluster {
+
+std::string LocalCluster::kubeconfig() const {
+  if (!certificates_) return Kubeconfig(url_, nullptr);
+  ApiCertificates certificates = *certificates_;
+  // A forked child must not take the lock that another thread may have held.
+  if (const auto ca = inherited() ? nullptr : client_ca_->current(); ca && ca->number != 0) {
+    certificates.admin = ca->admin;
+  }
+  return Kubeconfig(url_, &certificates);
+}
 
 // The host at which other members, or else clients, reach this process.
 std::string LocalCluster::ReachedAt() const {
@@ -26,6 +38,13 @@ void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& 
                           control_plane_.get(),
                           nodes_->images()});
   api_threads_->SetWorkerRoutes(worker_routes_.get());
+  // The test API signs its clients' certificates with the CA of the start.
+  if (admin_loop_ != nullptr && virtual_time_ == nullptr && !options_.test_api) {
+    client_ca_rotation_ = std::make_shared<ClientCaRotation>(ClientCaRotationOptions{
+        client_ca_, control_plane_.get(), admin_loop_.get(), url_,
+        [this] { api_threads_->OnClientCaChange(); }, Logger(sink_, "authentication")});
+  }
+  api_threads_->SetClientCa(client_ca_.get(), client_ca_rotation_.get());
   const bool everywhere = where.host == "0.0.0.0" || where.host == "::";
   const absl::Status saved = SaveApiAddress(
       home_->path(), everywhere ? "localhost" + bound.substr(bound.rfind(':')) : bound);
@@ -40,7 +59,10 @@ void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& 
 }
 
 absl::Status LocalCluster::Listen() {
-  if (options_.listen.empty()) return absl::OkStatus();
+  if (options_.listen.empty()) {
+    if (options_.authentication_config.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError("authentication_config needs the option listen");
+  }
   SKIFF_ASSIGN_OR_RETURN(const ListenAddress where, ParseListen(options_.listen));
   SKIFF_ASSIGN_OR_RETURN(const std::optional<TlsContext> tls, ApiTls(where));
   SKIFF_ASSIGN_OR_RETURN(access_, ApiAccess());
@@ -52,6 +74,7 @@ absl::Status LocalCluster::Listen() {
   url_ = absl::StrCat(tls ? "https://" : "http://", bound->address);
   SKIFF_ASSIGN_OR_RETURN(apiserver::FrontProxy front_proxy,
                          MakeFrontProxy(authority_, SystemClock().Now()));
+  front_proxy.client_authority_pem = client_ca_->current()->authority.certificate_pem;
   collector_->SetFrontProxy(std::make_shared<const apiserver::FrontProxy>(front_proxy));
   api_threads_ = std::make_unique<ApiThreads>(
       tls, access_, std::make_shared<const apiserver::FrontProxy>(std::move(front_proxy)),
@@ -66,7 +89,7 @@ absl::Status LocalCluster::Listen() {
     SKIFF_RETURN_IF_ERROR(api_threads_->ListenOn(std::move(inside)));
   }
   if (kubelet_ports_ != nullptr) {
-    SKIFF_RETURN_IF_ERROR(kubelet_ports_->Serve(front_->uv(), nodes_.get(), authority_, *access_,
+    SKIFF_RETURN_IF_ERROR(kubelet_ports_->Serve(front_->uv(), nodes_.get(), client_ca_, *access_,
                                                 &control_plane_->server()));
   }
   if (group_ == nullptr) {
@@ -78,6 +101,7 @@ absl::Status LocalCluster::Listen() {
       });
     });
   }
+  if (client_ca_rotation_ != nullptr) client_ca_rotation_->Start();
   return absl::OkStatus();
 }
 
@@ -107,6 +131,15 @@ absl::StatusOr<std::shared_ptr<const apiserver::http::Access>> LocalCluster::Api
   if (!options_.token_auth_file.empty()) {
     SKIFF_ASSIGN_OR_RETURN(access->authenticator, ReadTokens(options_.token_auth_file));
   }
+  access->authenticator.SetCertificates(
+      [ca = client_ca_](const TlsSession& tls) { return ca->Identify(tls); });
+  if (options_.authentication_config.empty()) return access;
+  const auto state = [plane = control_plane_.get(), group = group_.get()] {
+    return plane != nullptr ? plane->server().snapshot() : group->Latest();
+  };
+  SKIFF_RETURN_IF_ERROR(ConfigureSignIn(
+      {options_.authentication_config, network_.TokenIssuer(), network_.domain, state},
+      Logger(sink_, "authentication"), &access->authenticator));
   return access;
 }
 

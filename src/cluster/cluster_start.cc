@@ -13,6 +13,7 @@
 #include "cluster/operations/manifests/manifest_directory.h"
 #include "cluster/option_checks.h"
 #include "cluster/recovery/stopped_data_dir.h"
+#include "cluster/serving/client_ca_rotation.h"
 #include "cluster/workers/image_fetch.h"
 #include "http/bind.h"
 
@@ -174,17 +175,21 @@ absl::Status LocalCluster::OpenControlPlane(apiserver::AdmissionPlugins plugins)
   SKIFF_ASSIGN_OR_RETURN(plane.tokens, MakeTokens());
   if (!authority_.key_pem.empty()) {
     const Clock* const ahead = options_.auto_advance ? &loops_->clock() : nullptr;
-    plane.sign_for_client = [authority = authority_, ahead](absl::string_view request_pem,
-                                                            ClientValidity validity) {
+    plane.sign_for_client = [ca = client_ca_, ahead](absl::string_view request_pem,
+                                                     ClientValidity validity) {
       // TLS checks a certificate by the machine's clock.
       const absl::Duration lead = ahead ? ahead->Now() - SystemClock().Now() : absl::ZeroDuration();
       validity.from -= lead;
       validity.until -= lead;
-      return SignClientRequest(authority, request_pem, validity);
+      return SignClientRequest(ca->current()->authority, request_pem, validity);
     };
   }
   SKIFF_ASSIGN_OR_RETURN(control_plane_,
                          ControlPlane::Open(std::move(plane), loops_.get(), sink_, &metrics_));
+  if (client_ca_ != nullptr) {
+    SKIFF_RETURN_IF_ERROR(
+        AdoptStoredClientCa(*control_plane_->store().snapshot(), client_ca_.get()));
+  }
   control_plane_->server().SetAuthorizer(control_plane_->server().WithRoles(authorizer_));
   // With the same seed, what is opened again must not draw the same uids again.
   if (virtual_time_ != nullptr && !options_.data_dir.empty()) {
@@ -208,6 +213,7 @@ absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::Ma
   SKIFF_ASSIGN_OR_RETURN(authority_, derived  ? ApiAuthorityOfMembers(identity_->authority)
                                      : stored ? ApiAuthority(home_->path())
                                               : MakeAuthority("kubernetes"));
+  SKIFF_ASSIGN_OR_RETURN(client_ca_, ClientCa::Open(authority_, home_->path()));
   SKIFF_ASSIGN_OR_RETURN(JwtKey key, AccountTokenKey(authority_));
   // Plain HTTP requests have administrator rights, so pods must not reach such a listener.
   if (!options_.listen.empty()) {
@@ -413,7 +419,7 @@ void LocalCluster::MakeTestApi() {
   parts.hosted = &controllers_;
   parts.virtual_clock = virtual_time_ != nullptr;
   parts.certificates = &certificates_;
-  parts.authority = authority_;
+  if (client_ca_ != nullptr) parts.authority = client_ca_->current()->authority;
   test_api_ = std::make_shared<TestApi>(std::move(parts));
 }
 

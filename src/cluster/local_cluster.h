@@ -52,6 +52,8 @@ class Backups;
 class TestApi;
 
 class AutoAdvance;
+class ClientCa;
+class ClientCaRotation;
 
 namespace manifests {
 class ManifestDirectory;
@@ -80,9 +82,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
 
   std::string url() const override { return url_; }
 
-  std::string kubeconfig() const override {
-    return Kubeconfig(url_, certificates_ ? &*certificates_ : nullptr);
-  }
+  std::string kubeconfig() const override;
   std::string data_dir() const override { return data_dir_; }
 
   absl::StatusOr<std::vector<std::string>> LoadImage(const std::string& path) override;
@@ -291,7 +291,9 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   WriteFaults faults_;                      // Of the only member here.
   std::optional<MemberIdentity> identity_;  // Of one member of several.
   TlsIdentity authority_;                   // Of the API, if it is served or kept on disk.
-  bool api_in_pods_ = false;                // Whether pods can reach it.
+  std::shared_ptr<ClientCa> client_ca_;     // Null without `authority_`.
+  std::shared_ptr<ClientCaRotation> client_ca_rotation_;  // Null unless it can be rotated.
+  bool api_in_pods_ = false;                              // Whether pods can reach it.
   std::unique_ptr<ControlPlane> control_plane_;
   std::unique_ptr<MemberGroup> group_;  // Instead of that, if there are several here.
   std::unique_ptr<cluster::Members> members_;

@@ -72,7 +72,16 @@ void HttpServer::Opened(const std::shared_ptr<Socket>& socket) {
   } else {
     made = Connection::Begin(socket, executor_, limits_, handler_, closed);
   }
-  connections_.emplace(made.get(), made);
+  connections_[made.get()] = {made, socket};
+}
+
+void HttpServer::Disconnect(const std::function<bool(const TlsSession&)>& matches) {
+  for (const auto& [key, connection] : std::map(connections_)) {
+    const std::shared_ptr<Socket> socket = connection.second.lock();
+    if (socket != nullptr && socket->tls() != nullptr && matches(*socket->tls())) {
+      connection.first->Stop();
+    }
+  }
 }
 
 void HttpServer::Close() {
@@ -85,7 +94,7 @@ void HttpServer::Close() {
 void HttpServer::CloseOnLoop() {
   closed_ = true;
   for (const auto& socket : std::set(opening_)) socket->Close();
-  for (const auto& [key, connection] : std::map(connections_)) connection->Stop();
+  for (const auto& [key, connection] : std::map(connections_)) connection.first->Stop();
 }
 
 }  // namespace skiff::http

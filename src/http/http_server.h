@@ -43,6 +43,8 @@ class HttpServer {
   // Replaces the certificates for later connections. On the loop. The old context must not offer
   // ALPN protocols, because handshakes under way would still refer to them.
   void SetTls(TlsContext tls) { tls_ = std::move(tls); }
+  // Closes the TLS connections that match, with their streams. On the loop.
+  void Disconnect(const std::function<bool(const TlsSession&)>& matches);
   // How many it serves. Any thread.
   size_t connections() const { return count_.load(std::memory_order_relaxed); }
 
@@ -63,7 +65,7 @@ class HttpServer {
   bool closed_ = false;
   std::atomic<size_t> count_ = 0;              // Of the following.
   std::set<std::shared_ptr<Socket>> opening_;  // Their TLS is not established yet.
-  std::map<SocketUser*, std::shared_ptr<SocketUser>> connections_;
+  std::map<SocketUser*, std::pair<std::shared_ptr<SocketUser>, std::weak_ptr<Socket>>> connections_;
 };
 
 }  // namespace skiff::http

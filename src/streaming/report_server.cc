@@ -40,7 +40,8 @@ bool ReadKubeletCredentials(const http::Exchange& exchange, KubeletAccessRequest
     return !out->token.empty();
   }
   const TlsSession& tls = *exchange.tls();
-  if (tls.peer_common_name().empty() || tls.peer_has_expired()) return false;
+  out->certificate = tls.peer_certificate();
+  if (tls.peer_common_name().empty() || tls.peer_has_expired()) return !out->certificate.empty();
   out->user.name = tls.peer_common_name();
   out->user.groups = tls.peer_organizations();
   out->user.groups.emplace_back("system:authenticated");

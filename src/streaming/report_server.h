@@ -19,8 +19,9 @@
 namespace skiff::streaming {
 
 struct KubeletAccessRequest {
-  std::string token;  // If it is empty, `user` is that of the client certificate.
-  client::User user;
+  std::string token;        // If it is empty, `user` is that of the client certificate.
+  client::User user;        // Has no name if the handshake has not verified the certificate.
+  std::string certificate;  // In DER. After a rotation of the client CA, it decides the user.
   std::string node;
   std::vector<std::string> subresources;  // Of the Node. `get` on one of them is enough.
 };

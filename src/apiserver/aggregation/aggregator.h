@@ -29,6 +29,8 @@ class Aggregator {
              std::shared_ptr<const FrontProxy> proxy, std::function<bool()> leads);
   ~Aggregator();
 
+  AuthenticationMap& authentication_map() { return authentication_map_; }
+
  private:
   struct Known {
     std::shared_ptr<const AggregatedApi> api;

@@ -75,6 +75,13 @@ AuthenticationMap::AuthenticationMap(client::Client* client, Executor* loop,
   maps_.Start();
 }
 
+void AuthenticationMap::SetClientAuthority(std::string pem) {
+  auto changed = std::make_shared<FrontProxy>(*proxy_);
+  changed->client_authority_pem = std::move(pem);
+  proxy_ = std::move(changed);
+  Mend();
+}
+
 void AuthenticationMap::Mend() {
   if (!maps_.current()) return;  // It is told when it is.
   const api::ObjectPtr there = maps_.Get(absl::StrCat(kMapNamespace, "/", kMapName));

@@ -43,12 +43,15 @@ class AuthenticationMap {
                     std::shared_ptr<const FrontProxy> proxy);
   ~AuthenticationMap() { *alive_ = false; }
 
+  // Replaces FrontProxy::client_authority_pem.
+  void SetClientAuthority(std::string pem);
+
  private:
   void Mend();
 
   client::Client* const client_;
   Executor* const loop_;
-  const std::shared_ptr<const FrontProxy> proxy_;
+  std::shared_ptr<const FrontProxy> proxy_;
   client::Informer maps_;  // Of that one.
   // Answers that come after this object is gone find it so.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "apiserver/auth/account_tokens.h"
+#include "apiserver/auth/oidc_authenticator.h"
 #include "base/status.h"
 
 namespace skiff::apiserver {
@@ -71,9 +72,12 @@ absl::StatusOr<UserPtr> Authenticator::Authenticate(const TlsSession* tls,
   static const auto* const kAdmin = new UserPtr(MakeUser(kAdminName, {kAdmins, kAuthenticated}));
   static const auto* const kAnonymous =
       new UserPtr(MakeUser("system:anonymous", {kUnauthenticated}));
-  const bool has_certificate = tls != nullptr && !tls->peer_common_name().empty();
+  const std::optional<UserPtr> decided =
+      tls != nullptr && certificates_ != nullptr ? certificates_(*tls) : std::nullopt;
+  if (decided && *decided != nullptr) return *decided;
+  const bool has_certificate = decided || (tls != nullptr && !tls->peer_common_name().empty());
   // Who has a good one needs no token, as in Kubernetes.
-  const bool by_certificate = has_certificate && !tls->peer_has_expired();
+  const bool by_certificate = has_certificate && !decided && !tls->peer_has_expired();
   if (!by_certificate && absl::StartsWithIgnoreCase(authorization, "bearer ")) {
     SKIFF_ASSIGN_OR_RETURN(const TokenOwner owner,
                            FindToken(absl::StripAsciiWhitespace(authorization.substr(7))));
@@ -81,7 +85,7 @@ absl::StatusOr<UserPtr> Authenticator::Authenticate(const TlsSession* tls,
   }
   if (tls == nullptr) return *kAdmin;
   if (!has_certificate) return *kAnonymous;
-  if (!by_certificate) return absl::UnauthenticatedError("the certificate has expired");
+  if (!by_certificate) return absl::UnauthenticatedError("the certificate is no longer valid");
   std::vector<std::string> groups = tls->peer_organizations();
   groups.push_back(kAuthenticated);
   auto user = std::make_shared<User>();
@@ -95,10 +99,15 @@ absl::StatusOr<UserPtr> Authenticator::Authenticate(const TlsSession* tls,
 absl::StatusOr<TokenOwner> Authenticator::FindToken(
     absl::string_view token, const std::vector<std::string>& audiences) const {
   const auto found = tokens_.find(HashOfToken(token));
+  const bool for_api = audiences.empty() ||
+                       std::find(audiences.begin(), audiences.end(), audience_) != audiences.end();
   if (found == tokens_.end()) {
+    if (const auto user = for_api && oidc_ != nullptr ? oidc_->Authenticate(token) : std::nullopt) {
+      SKIFF_RETURN_IF_ERROR(user->status());
+      return TokenOwner{**user, {audience_}};
+    }
     if (accounts_ != nullptr) return accounts_(token, audiences);
-  } else if (audiences.empty() ||
-             std::find(audiences.begin(), audiences.end(), audience_) != audiences.end()) {
+  } else if (for_api) {
     return TokenOwner{found->second, {audience_}};
   }
   return absl::UnauthenticatedError(kInvalidToken);

@@ -90,6 +90,7 @@ absl::Status AnswerToken(const Authenticator& authenticator,
   const auto& audiences = review->spec().audiences();
   const auto owner =
       authenticator.FindToken(review->spec().token(), {audiences.begin(), audiences.end()});
+  if (absl::IsUnavailable(owner.status())) return owner.status();
   authenticationv1::TokenReviewStatus* status = review->mutable_status();
   status->Clear();
   if (!owner.ok()) {

@@ -11,6 +11,7 @@
 #include "api/errors.h"
 #include "api/validation/addresses.h"
 #include "apiserver/auth/node_authorizer.h"
+#include "apiserver/auth/oidc_authenticator.h"
 #include "apiserver/rest/server.h"
 #include "base/status.h"
 #include "http/parser.h"
@@ -190,7 +191,11 @@ absl::StatusOr<UserPtr> Access::Admit(const Exchange& exchange, const RequestInf
   const Request& request = exchange.request();
   SKIFF_RETURN_IF_ERROR(CheckPage(exchange));
   auto user = authenticator.Authenticate(exchange.tls(), Authorization(request));
-  if (!user.ok()) return api::Unauthorized("Unauthorized");
+  if (absl::IsUnavailable(user.status())) return user.status();
+  if (!user.ok() ||
+      ((*user)->name == "system:anonymous" && !authenticator.AllowsAnonymous(request.path))) {
+    return api::Unauthorized("Unauthorized");
+  }
   requester->user = *user;
   SKIFF_ASSIGN_OR_RETURN(const UserPtr acting, Impersonated(*authorizer, *user, request));
   if (acting != *user) requester->impersonated = acting;
@@ -206,6 +211,13 @@ absl::StatusOr<UserPtr> Access::Admit(const Exchange& exchange, const RequestInf
   SKIFF_RETURN_IF_ERROR(Permit(asked));
   requester->allowed = true;
   return acting;
+}
+
+void Access::AwaitKeys(const Request& request, Executor* loop, Executor::Task then) const {
+  if (authenticator.oidc() == nullptr) return loop->Post(std::move(then));
+  const std::string header = Authorization(request);
+  authenticator.oidc()->AwaitKeys(header.substr(header.find_last_of(" \t") + 1), loop,
+                                  std::move(then));
 }
 
 absl::Status Access::Permit(const Attributes& asked) const {

@@ -10,6 +10,7 @@
 #include "apiserver/auth/authorizer.h"
 #include "apiserver/http/request_info.h"
 #include "apiserver/http/transport.h"
+#include "base/executor.h"
 #include "http/message.h"
 
 namespace skiff::apiserver {
@@ -35,6 +36,8 @@ struct Access {
   // Unauthorized: nobody known; 403 Forbidden: who may not do what.
   absl::StatusOr<UserPtr> Admit(const Exchange& exchange, const RequestInfo& info,
                                 Requester* requester = nullptr) const;
+  // After a 503 of Admit: posts `then` to `loop` once the token's issuer has been asked for keys.
+  void AwaitKeys(const Request& request, Executor* loop, Executor::Task then) const;
   // The same of one thing that somebody would do.
   absl::Status Permit(const Attributes& asked) const;
 };

@@ -156,17 +156,23 @@ void ApiHandler::Handle(std::shared_ptr<Exchange> exchange) {
   request_metrics_.Track(*exchange, info, nullptr);
   Requester requester;
   const auto user = access_->Admit(*exchange, info, &requester);
-  if (!absl::IsUnauthenticated(user.status()) || request.Header("authorization").empty()) {
+  const bool lacks_keys = absl::IsUnavailable(user.status());
+  if (!lacks_keys &&
+      (!absl::IsUnauthenticated(user.status()) || request.Header("authorization").empty())) {
     return Serve(Audited(std::move(exchange), info, requester, access_->audit_log), info, user);
   }
-  // The account, or the pod that its token is for, may be newer than what this member has seen.
-  server_->Fresh(loop_, [this, alive = alive_, exchange, info](const absl::Status& fresh) {
+  auto admit_again = [this, alive = alive_, exchange, info](const absl::Status& fresh) {
     if (!*alive) return;
     Requester known;
     const absl::StatusOr<UserPtr> admitted =
         fresh.ok() ? access_->Admit(*exchange, info, &known) : fresh;
     Serve(Audited(exchange, info, known, access_->audit_log), info, admitted);
-  });
+  };
+  if (lacks_keys) {
+    return access_->AwaitKeys(request, loop_, [admit_again] { admit_again(absl::OkStatus()); });
+  }
+  // The account, or the pod that its token is for, may be newer than what this member has seen.
+  server_->Fresh(loop_, std::move(admit_again));
 }
 
 void ApiHandler::Serve(const ExchangePtr& received, const RequestInfo& info,

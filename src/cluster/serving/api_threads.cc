@@ -2,10 +2,13 @@
 
 #include <algorithm>
 
+#include "api/errors.h"
+#include "apiserver/auth/oidc_authenticator.h"
 #include "apiserver/http/answer.h"
 #include "base/notification.h"
 #include "base/run_on_loop.h"
 #include "cluster/membership/member_group.h"
+#include "cluster/serving/client_ca_rotation.h"
 #include "cluster/workers/worker_routes.h"
 #include "cluster/workloads/image_routes.h"
 
@@ -39,7 +42,7 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
         [this, &thread](std::shared_ptr<apiserver::http::Exchange> exchange) {
           if (worker_routes_ != nullptr &&
               exchange->request().path.starts_with(client::kWorkerRoutes)) {
-            return worker_routes_->Handle(exchange, thread.loop.get());
+            return ServeWorkerRoute(exchange, thread.loop.get());
           }
           if (thread.handlers.empty()) {
             return apiserver::http::SendError(*exchange, UnreachableMembers());
@@ -55,6 +58,31 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
 ApiThreads::~ApiThreads() {
   Close();
   Stop();
+}
+
+void ApiThreads::ServeWorkerRoute(const std::shared_ptr<http::Exchange>& exchange, Executor* loop) {
+  if (client_ca_ != nullptr && client_ca_->IsRetired(*exchange->tls())) {
+    return apiserver::http::SendError(*exchange, api::Unauthorized("Unauthorized"));
+  }
+  if (rotation_ != nullptr && rotation_->Handle(exchange, loop)) return;
+  worker_routes_->Handle(exchange, loop);
+}
+
+void ApiThreads::OnClientCaChange() {
+  for (const Thread& thread : threads_) {
+    RunOnLoop(thread.loop.get(), [&] {
+      thread.http->Disconnect([this](const TlsSession& tls) {
+        const std::optional<client::UserPtr> user = client_ca_->Identify(tls);
+        return user && *user == nullptr;
+      });
+    });
+  }
+  RunOnLoop(threads_.front().loop.get(), [this] {
+    for (const auto& [member, aggregator] : aggregators_) {
+      aggregator->authentication_map().SetClientAuthority(
+          client_ca_->current()->authority.certificate_pem);
+    }
+  });
 }
 
 // Whoever has the fewest.
@@ -96,6 +124,7 @@ void ApiThreads::Serve(int member, const std::string& address, apiserver::Server
 }
 
 void ApiThreads::Close() {
+  if (auto* oidc = access_->authenticator.oidc()) oidc->Stop();
   listener_->Close();
   for (const Thread& thread : threads_) thread.http->Close();
   RunOnLoop(threads_.front().loop.get(), [this] { aggregators_.clear(); });

@@ -26,6 +26,8 @@
 
 namespace skiff::cluster {
 
+class ClientCa;
+class ClientCaRotation;
 class WorkerRoutes;
 
 class ApiThreads {
@@ -39,6 +41,13 @@ class ApiThreads {
 
   // Call it before ListenOn. `routes` outlives Stop().
   void SetWorkerRoutes(WorkerRoutes* routes) { worker_routes_ = routes; }
+  // Call it before ListenOn. Both outlive Stop(); `rotation` may be null.
+  void SetClientCa(const ClientCa* ca, ClientCaRotation* rotation) {
+    client_ca_ = ca;
+    rotation_ = rotation;
+  }
+  // Closes the connections of earlier certificates, and publishes the CA for aggregated servers.
+  void OnClientCaChange();
   // Call it before Serve. `routes` outlives Close().
   void SetExtraRoutes(apiserver::http::ExtraRoutes* routes) { extra_routes_ = routes; }
   // Call it before Serve. `hooks` may be null, and outlives Stop().
@@ -67,12 +76,15 @@ class ApiThreads {
   };
 
   void Take(UniqueFd connection);
+  void ServeWorkerRoute(const std::shared_ptr<http::Exchange>& exchange, Executor* loop);
 
   const std::shared_ptr<const apiserver::http::Access> access_;
   const std::shared_ptr<const apiserver::FrontProxy> front_proxy_;
   client::NodeDirectory* const nodes_;
   Metrics* const metrics_;
   WorkerRoutes* worker_routes_ = nullptr;
+  const ClientCa* client_ca_ = nullptr;
+  ClientCaRotation* rotation_ = nullptr;
   apiserver::http::ExtraRoutes* extra_routes_ = nullptr;
   apiserver::TestHooks* test_hooks_ = nullptr;
   const std::shared_ptr<apiserver::OpenApi> openapi_ = std::make_shared<apiserver::OpenApi>();

@@ -4,6 +4,7 @@
 
 #include "base/status.h"
 #include "base/user_namespace.h"
+#include "cluster/serving/client_ca.h"
 #include "cluster/workers/node_enrollment.h"
 #include "http/client.h"
 #include "node/host_paths.h"
@@ -12,13 +13,19 @@ namespace skiff::cluster {
 namespace {
 
 absl::Status AuthorizeKubeletClient(const apiserver::http::Access& access,
+                                    const ClientCa& client_ca,
                                     const streaming::KubeletAccessRequest& request) {
   client::User user = request.user;
   if (!request.token.empty()) {
     const auto owner = access.authenticator.FindToken(request.token);
+    if (absl::IsUnavailable(owner.status())) return owner.status();
     if (!owner.ok()) return absl::UnauthenticatedError("");
     user = *owner->user;
+  } else if (client_ca.current()->number != 0) {
+    const client::UserPtr certified = client_ca.UserOf(request.certificate);
+    user = certified != nullptr ? *certified : client::User();
   }
+  if (user.name.empty()) return absl::UnauthenticatedError("");
   for (const std::string& subresource : request.subresources) {
     const apiserver::Attributes asked{.user = &user,
                                       .verb = "get",
@@ -60,14 +67,14 @@ int KubeletPorts::Assign(const node::NodeOptions& node) {
 }
 
 absl::Status KubeletPorts::Serve(UvExecutor* accepting, client::NodeDirectory* nodes,
-                                 const TlsIdentity& authority,
+                                 std::shared_ptr<const ClientCa> client_ca,
                                  const apiserver::http::Access& access, apiserver::Server* server) {
   nodes_ = nodes;
-  authority_ = authority;
-  authorize_ = [whole = apiserver::http::WithAccounts(access, server)](
+  authority_ = client_ca->root();
+  authorize_ = [whole = apiserver::http::WithAccounts(access, server), client_ca](
                    const streaming::KubeletAccessRequest& request,
                    const std::function<void(absl::Status)>& done) {
-    done(AuthorizeKubeletClient(*whole, request));
+    done(AuthorizeKubeletClient(*whole, *client_ca, request));
   };
   for (Port& port : ports_) {
     if (!port.socket.valid()) {

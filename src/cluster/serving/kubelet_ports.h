@@ -15,6 +15,8 @@
 
 namespace skiff::cluster {
 
+class ClientCa;
+
 class KubeletPorts {
  public:
   // `member` may be null. `api_host` is the host at which the API is served.
@@ -26,8 +28,8 @@ class KubeletPorts {
 
   // Connections are accepted on `accepting`. All arguments must be valid until Close.
   absl::Status Serve(UvExecutor* accepting, client::NodeDirectory* nodes,
-                     const TlsIdentity& authority, const apiserver::http::Access& access,
-                     apiserver::Server* server);
+                     std::shared_ptr<const ClientCa> client_ca,
+                     const apiserver::http::Access& access, apiserver::Server* server);
   // Call it before the nodes stop, and destroy this object after them.
   void Close();
 

@@ -17,6 +17,9 @@
 #include "base/read_file.h"
 #include "base/status.h"
 #include "client/remote/server_pool.h"
+#include "cluster/membership/member_identity.h"
+#include "cluster/serving/api_certificates.h"
+#include "cluster/serving/client_ca.h"
 #include "cluster/serving/secret_file.h"
 
 namespace skiff::cluster {
@@ -86,30 +89,51 @@ absl::Status SaveApiAddress(const std::string& data_dir, const std::string& addr
   return WriteSecretFile(path, address);
 }
 
-absl::StatusOr<std::string> JoinTokenRecords::Call(const char* method, const std::string& target,
-                                                   std::string body) {
-  const auto no_server = [this](absl::string_view why) {
-    return absl::UnavailableError(absl::StrCat("cannot reach the server of data directory ",
-                                               data_dir_, " (", why, "): start it"));
-  };
-  const auto address = ReadFileContents(data_dir_ + kApiAddressFile);
-  if (!address.ok()) return no_server(address.status().message());
-  if (admin_.key_pem.empty()) {
-    CertificateRequest admin;
-    admin.common_name = apiserver::kAdminName;
-    admin.organizations = {apiserver::kAdmins};
-    SKIFF_ASSIGN_OR_RETURN(admin_, IssueCertificate(authority_, admin, SystemClock().Now()));
+absl::StatusOr<TlsIdentity> StoredApiAuthority(const std::string& data_dir) {
+  const auto member = LoadIdentity(data_dir + "/member");
+  if (member.ok()) return ApiAuthorityOfMembers(member->authority);
+  if (!absl::IsNotFound(member.status())) return member.status();
+  std::error_code error;
+  if (std::filesystem::exists(data_dir + "/pki/ca.crt", error)) {
+    return ApiAuthority(data_dir);
   }
-  http::ClientRequest request = client::RequestToServer(
-      *address, target, {.ca_pem = authority_.certificate_pem, .identity = admin_});
+  return absl::NotFoundError(absl::StrCat("data directory ", data_dir,
+                                          " holds no cluster: give the --data-dir of a ",
+                                          "`skiff server` or `skiff dev` that has been started"));
+}
+
+absl::StatusOr<std::string> CallServerOf(const std::string& data_dir, http::ClientTls tls,
+                                         const char* method, const std::string& target,
+                                         std::string body) {
+  const auto no_server = [&](absl::string_view why) {
+    return absl::UnavailableError(absl::StrCat("cannot reach the server of data directory ",
+                                               data_dir, " (", why, "): start it"));
+  };
+  const auto address = ReadFileContents(data_dir + kApiAddressFile);
+  if (!address.ok()) return no_server(address.status().message());
+  http::ClientRequest request = client::RequestToServer(*address, target, std::move(tls));
   request.method = method;
   request.headers = {{"Content-Type", "application/json"}};
   request.body = std::move(body);
   request.timeout = kTokenCallTimeout;
-  auto response = client_.Do(std::move(request));
+  auto response = http::Client().Do(std::move(request));
   if (!response.ok()) return no_server(response.status().message());
   SKIFF_RETURN_IF_ERROR(client::StatusOfResponse(*response));
   return std::move(response->body);
+}
+
+absl::StatusOr<std::string> JoinTokenRecords::Call(const char* method, const std::string& target,
+                                                   std::string body) {
+  if (admin_.key_pem.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(const auto client_ca, ClientCa::Open(authority_, data_dir_));
+    CertificateRequest admin;
+    admin.common_name = apiserver::kAdminName;
+    admin.organizations = {apiserver::kAdmins};
+    SKIFF_ASSIGN_OR_RETURN(
+        admin_, IssueCertificate(client_ca->current()->authority, admin, SystemClock().Now()));
+  }
+  return CallServerOf(data_dir_, {.ca_pem = authority_.certificate_pem, .identity = admin_}, method,
+                      target, std::move(body));
 }
 
 absl::Status JoinTokenRecords::UploadPending() {

@@ -25,6 +25,14 @@ absl::Status CheckNotRevoked(const store::Snapshot& state, absl::string_view tok
 // Leaves "HOST:PORT" of the API in the data directory, where JoinTokenRecords looks for it.
 absl::Status SaveApiAddress(const std::string& data_dir, const std::string& address);
 
+// The API's CA of the cluster in `data_dir`. kNotFound: there is none.
+absl::StatusOr<TlsIdentity> StoredApiAuthority(const std::string& data_dir);
+// Returns the body of a 2xx response of the server that runs in `data_dir`. kUnavailable: it does
+// not answer.
+absl::StatusOr<std::string> CallServerOf(const std::string& data_dir, http::ClientTls tls,
+                                         const char* method, const std::string& target,
+                                         std::string body);
+
 // Reads and writes the records through the API of the server that runs in a data directory.
 // kUnavailable: that server does not answer.
 class JoinTokenRecords {
@@ -47,7 +55,6 @@ class JoinTokenRecords {
   const std::string data_dir_;
   const TlsIdentity authority_;
   TlsIdentity admin_;  // Issued by the first call.
-  http::Client client_;
 };
 
 }  // namespace skiff::cluster

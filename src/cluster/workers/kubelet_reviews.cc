@@ -4,6 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
+#include "api/json_value.h"
+#include "cluster/serving/client_ca_rotation.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "k8s.io/api/authorization/v1/generated.pb.h"
 
@@ -54,16 +56,39 @@ void ReviewKubeletAccess(client::ServerPool* pool, const streaming::KubeletAcces
                                          });
 }
 
+// Only a server knows whether the client CA has been rotated. Its 404 means that it has not.
+void ReviewKubeletCertificate(client::ServerPool* pool,
+                              const streaming::KubeletAccessRequest& request,
+                              const KubeletDecision& done) {
+  client::ServerPool::Call call;
+  call.method = "POST";
+  call.target = kClientCertificateRoute;
+  call.body = request.certificate;
+  call.on_done = [pool, request, done](const absl::StatusOr<std::string>& body) {
+    client::User user = request.user;
+    if (body.ok()) {
+      api::JsonValue answer = api::JsonValue::Parse(*body).value_or(api::JsonValue::Object());
+      user.name = answer.TextOf("name");
+      user.groups.clear();
+      for (const auto& group : answer.Member("groups").items()) user.groups.push_back(group.text());
+    } else if (!absl::IsNotFound(body.status())) {
+      return done(absl::UnavailableError(absl::StrCat(
+          "cannot ask an API server to verify the certificate: ", body.status().message())));
+    }
+    if (user.name.empty()) return done(absl::UnauthenticatedError(""));
+    KubeletAccessReview review;
+    review.mutable_spec()->set_user(user.name);
+    for (const std::string& group : user.groups) review.mutable_spec()->add_groups(group);
+    ReviewKubeletAccess(pool, request, std::move(review), 0, done);
+  };
+  pool->Send(std::move(call));
+}
+
 }  // namespace
 
 streaming::KubeletAuthorizer AuthorizerByReviews(client::ServerPool* pool) {
   return [pool](const streaming::KubeletAccessRequest& request, const KubeletDecision& done) {
-    if (request.token.empty()) {
-      KubeletAccessReview review;
-      review.mutable_spec()->set_user(request.user.name);
-      for (const std::string& group : request.user.groups) review.mutable_spec()->add_groups(group);
-      return ReviewKubeletAccess(pool, request, std::move(review), 0, done);
-    }
+    if (request.token.empty()) return ReviewKubeletCertificate(pool, request, done);
     KubeletTokenReview token;
     token.mutable_spec()->set_token(request.token);
     PostKubeletReview<KubeletTokenReview>(
