@@ -11,6 +11,8 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "cli/api_client.h"
@@ -24,7 +26,63 @@ namespace {
 struct DashboardFlags {
   std::string listen = DashboardOptions().listen;
   std::string link_ttl = "15m";
+  dashboard::SharingOptions sharing{.oidc = {.scopes = {"openid", "email", "profile"}}};
+  std::string client_secret_file;
+  std::string ca_file;
+  std::string tls_cert_file;
+  std::string tls_key_file;
 };
+
+// Returns "" if the flag was not given.
+absl::StatusOr<std::string> ReadDashboardFile(const char* flag, const std::string& path) {
+  if (path.empty()) return "";
+  const absl::StatusOr<std::string> text = ReadFileContents(path);
+  if (!text.ok()) return Annotate(text.status(), flag);
+  std::string stripped(absl::StripAsciiWhitespace(*text));
+  if (stripped.empty())
+    return absl::InvalidArgumentError(std::string(flag) + ": the file is empty");
+  return stripped;
+}
+
+absl::StatusOr<dashboard::SharingOptions> SharingOptionsOf(const DashboardFlags& flags) {
+  dashboard::SharingOptions out = flags.sharing;
+  // An empty issuer must not fall back to the kubeconfig's credentials.
+  if (out.oidc.issuer_url.empty() && !out.oidc.client_id.empty()) {
+    return absl::InvalidArgumentError("--oidc-issuer-url is empty");
+  }
+  SKIFF_ASSIGN_OR_RETURN(out.oidc.client_secret,
+                         ReadDashboardFile("--oidc-client-secret-file", flags.client_secret_file));
+  SKIFF_ASSIGN_OR_RETURN(out.oidc.ca_pem, ReadDashboardFile("--oidc-ca-file", flags.ca_file));
+  if (!out.oidc.ca_pem.empty() && !HasCertificate(out.oidc.ca_pem)) {
+    return absl::InvalidArgumentError("--oidc-ca-file: the file has no certificate in PEM");
+  }
+  SKIFF_ASSIGN_OR_RETURN(out.tls.certificate_pem,
+                         ReadDashboardFile("--tls-cert-file", flags.tls_cert_file));
+  SKIFF_ASSIGN_OR_RETURN(out.tls.key_pem, ReadDashboardFile("--tls-key-file", flags.tls_key_file));
+  return out;
+}
+
+void DefineSharingFlags(CLI::App* command, DashboardFlags* flags) {
+  dashboard::OidcOptions& oidc = flags->sharing.oidc;
+  CLI::Option* issuer =
+      command->add_option("--oidc-issuer-url", oidc.issuer_url,
+                          "Users sign in at this provider, and act as themselves");
+  command->add_option("--oidc-client-id", oidc.client_id, "The dashboard's ID at the provider")
+      ->needs(issuer);
+  command->add_option("--oidc-client-secret-file", flags->client_secret_file, "Its secret, if any")
+      ->needs(issuer);
+  command->add_option("--oidc-ca-file", flags->ca_file, "The CA of the provider's certificate")
+      ->needs(issuer);
+  command->add_option("--oidc-scopes", oidc.scopes, "The scopes to request")
+      ->delimiter(',')
+      ->needs(issuer);
+  command->add_option("--external-url", flags->sharing.external_url,
+                      "The address that browsers open, if it is not that of --listen");
+  CLI::Option* certificate =
+      command->add_option("--tls-cert-file", flags->tls_cert_file, "Serve HTTPS with this chain");
+  certificate->needs(
+      command->add_option("--tls-key-file", flags->tls_key_file, "Its key")->needs(certificate));
+}
 
 // Reports a stopped cluster or rejected credentials here rather than in the browser.
 absl::Status CheckDashboardConnection(const client::RestConfig& config) {
@@ -58,7 +116,9 @@ absl::Status RunDashboard(const Common& common, const DashboardFlags& flags) {
   options.listen = flags.listen;
   SKIFF_ASSIGN_OR_RETURN(options.link_ttl, ParseDurationFlag("--link-ttl", flags.link_ttl));
   SKIFF_ASSIGN_OR_RETURN(client::RestConfig config, FindCluster(common.kubeconfig));
-  SKIFF_RETURN_IF_ERROR(CheckDashboardConnection(config));
+  SKIFF_ASSIGN_OR_RETURN(const dashboard::SharingOptions sharing, SharingOptionsOf(flags));
+  const bool oidc = !sharing.oidc.issuer_url.empty();
+  if (!oidc) SKIFF_RETURN_IF_ERROR(CheckDashboardConnection(config));
 
   sigset_t signals;
   sigemptyset(&signals);
@@ -70,16 +130,21 @@ absl::Status RunDashboard(const Common& common, const DashboardFlags& flags) {
 
   const std::string server = config.server;
   SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<Dashboard> dashboard,
-                         dashboard::OpenServer(std::move(config), options));
+                         dashboard::OpenServer(std::move(config), options, sharing));
   const std::string host = flags.listen.substr(0, flags.listen.rfind(':'));
-  if (!http::IsLoopbackHost(host)) {
+  if (!http::IsLoopbackHost(host) && sharing.tls.key_pem.empty()) {
     std::cerr << "Warning: --listen " << flags.listen << " serves the dashboard to the network "
               << "without TLS; prefer a loopback address and `ssh -L`\n";
   }
-  const bool interactive = isatty(STDIN_FILENO) == 1;
-  std::cerr << "Dashboard for " << server << ". This link signs in one browser within "
-            << options.link_ttl << ".\n"
-            << (interactive ? "Enter prints another link; " : "")
+  const bool interactive = !oidc && isatty(STDIN_FILENO) == 1;
+  std::cerr << "Dashboard for " << server << ". ";
+  if (oidc) {
+    std::cerr << "Users sign in at " << sharing.oidc.issuer_url << ", with the redirect URI "
+              << dashboard->url() << "/callback.\n";
+  } else {
+    std::cerr << "This link signs in one browser within " << options.link_ttl << ".\n";
+  }
+  std::cerr << (interactive ? "Enter prints another link; " : "")
             << "Ctrl-C stops the dashboard.\n";
   SKIFF_RETURN_IF_ERROR(PrintLoginLink(*dashboard));
   return PrintLinksUntilStopped(*dashboard, stop, interactive);
@@ -92,6 +157,7 @@ void DefineDashboard(CLI::App* command, const Common* common,
   const auto flags = std::make_shared<DashboardFlags>();
   command->add_option("--listen", flags->listen, "IP:PORT of the page; port 0 takes a free one");
   command->add_option("--link-ttl", flags->link_ttl, "How long an unused login link stays valid");
+  DefineSharingFlags(command, flags.get());
   command->callback(
       [common, flags, done = std::move(done)] { done(RunDashboard(*common, *flags)); });
 }

@@ -157,6 +157,9 @@ http::ClientRequest ApiRelay::UpstreamRequest(const http::Request& request) cons
       !config_.token_file.empty() && std::ifstream(config_.token_file) >> rotated) {
     token = rotated;
   }
+  if (const absl::string_view own = request.Header(kUserTokenHeader); !own.empty()) {
+    token = std::string(own);
+  }
   if (may_send_token_ && !token.empty())
     out.headers.emplace_back("Authorization", "Bearer " + token);
   return out;

@@ -30,15 +30,19 @@ bool IsAddressOrLocalhost(absl::string_view host) {
 
 }  // namespace
 
-absl::Status CheckSameOrigin(const http::Request& request) {
+absl::Status CheckSameOrigin(const http::Request& request, bool tls,
+                             absl::string_view external_url) {
   const absl::string_view host = request.Header("host");
-  if (!IsAddressOrLocalhost(host)) {
+  const bool external =
+      !external_url.empty() && external_url.substr(external_url.find("://") + 3) == host;
+  if (!external && !IsAddressOrLocalhost(host)) {
     return absl::PermissionDeniedError(
         "the dashboard rejects host names to prevent DNS rebinding: use localhost or an IP "
-        "address");
+        "address, or give --external-url");
   }
   const absl::string_view origin = request.Header("origin");
-  if (!origin.empty() && origin != absl::StrCat("http://", host)) {
+  if (!origin.empty() && origin != external_url &&
+      (external || origin != absl::StrCat(tls ? "https://" : "http://", host))) {
     return absl::PermissionDeniedError("the dashboard rejects requests from other origins");
   }
   return absl::OkStatus();

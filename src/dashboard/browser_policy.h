@@ -14,9 +14,14 @@
 
 namespace skiff::dashboard {
 
+// Passes a user's ID token to the relay. A browser cannot send it: parsed names are in lower case.
+inline constexpr char kUserTokenHeader[] = "User-Token";
+
 // kPermissionDenied: the Host header is a DNS name, which DNS rebinding needs, or the Origin header
 // names another site or port. The port of Host is not checked, so that `ssh -L` works.
-absl::Status CheckSameOrigin(const http::Request& request);
+// `external_url`, an origin or empty, is accepted in both headers.
+absl::Status CheckSameOrigin(const http::Request& request, bool tls,
+                             absl::string_view external_url);
 
 // From the Authorization header, or from the subprotocols of a WebSocket. Empty if there is none.
 absl::string_view SessionTokenOf(const http::Request& request);

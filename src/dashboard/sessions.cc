@@ -9,15 +9,6 @@
 namespace skiff::dashboard {
 namespace {
 
-absl::StatusOr<std::string> RandomToken() {
-  std::string bytes(24, '\0');
-  if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) !=
-      1) {
-    return absl::InternalError("cannot create a dashboard token: OpenSSL has no random bytes");
-  }
-  return absl::WebSafeBase64Escape(bytes);
-}
-
 std::string TokenDigest(absl::string_view token) {
   std::string digest(SHA256_DIGEST_LENGTH, '\0');
   SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(),
@@ -26,6 +17,15 @@ std::string TokenDigest(absl::string_view token) {
 }
 
 }  // namespace
+
+absl::StatusOr<std::string> RandomToken() {
+  std::string bytes(24, '\0');
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) !=
+      1) {
+    return absl::InternalError("cannot create a dashboard token: OpenSSL has no random bytes");
+  }
+  return absl::WebSafeBase64Escape(bytes);
+}
 
 absl::StatusOr<std::string> Sessions::NewLoginToken(absl::Time expires) {
   SKIFF_ASSIGN_OR_RETURN(std::string token, RandomToken());

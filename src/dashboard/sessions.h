@@ -16,6 +16,9 @@
 
 namespace skiff::dashboard {
 
+// Returns 192 random bits in base64url.
+absl::StatusOr<std::string> RandomToken();
+
 class Sessions {
  public:
   absl::StatusOr<std::string> NewLoginToken(absl::Time expires);

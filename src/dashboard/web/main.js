@@ -9,6 +9,58 @@ import { h, patch } from './ui/dom.js';
 
 const root = document.getElementById('app');
 const SAMPLE_MS = 2000;
+const SESSION_CHECK_MS = 3000;
+let provider = {}; // Has `issuer` and `url` if users sign in by OIDC.
+
+async function goToProvider() {
+  // The attempt is stored for one origin, and the provider returns to that of `url`.
+  if (location.origin !== provider.url) return location.assign(provider.url);
+  try {
+    const { url, attempt } = await request('/sign-in', { method: 'POST' });
+    sessionStorage.setItem('sign-in', JSON.stringify({ attempt, page: location.hash }));
+    location.assign(url);
+  } catch (error) {
+    showSignedOut(error.message);
+  }
+}
+
+async function returnFromProvider() {
+  const answer = new URLSearchParams(location.search);
+  const { attempt, page } = JSON.parse(sessionStorage.getItem('sign-in') ?? '{}');
+  sessionStorage.removeItem('sign-in');
+  history.replaceState(null, '', `/${page || '#/'}`);
+  if (attempt && answer.has('error')) {
+    throw new Error(`The sign-in failed: ${answer.get('error_description') ?? answer.get('error')}`);
+  }
+  const body = { attempt, state: answer.get('state'), code: answer.get('code') };
+  session.token = (await request('/session', { method: 'POST', body })).session;
+}
+
+// A provider's token can be valid and yet break a rule of the cluster.
+async function checkAccepted() {
+  const error = await request('/version').then(
+    () => null,
+    failure => failure,
+  );
+  if (error?.status !== 401) return;
+  await request('/session', { method: 'DELETE' });
+  throw new Error('The cluster does not accept this account. Ask its administrator.');
+}
+
+function reloadWhenSignedOut() {
+  request('/session').catch(error => error.status === 401 && location.reload());
+}
+
+function signInHelp() {
+  if (provider.issuer) {
+    const label = `Sign in with ${new URL(provider.issuer).host}`;
+    return [h('button.primary', { id: 'sign-in', onclick: goToProvider }, label)];
+  }
+  return [
+    h('pre', 'skiff dashboard'),
+    h('p.muted', 'This command prints a login link. If it is already running, press Enter there.'),
+  ];
+}
 
 function showSignedOut(reason) {
   document.title = 'Sign in · Skiff';
@@ -21,17 +73,15 @@ function showSignedOut(reason) {
         h('img', { src: 'logo.svg', alt: '', width: 44, height: 44 }),
         h('h1', 'Sign in to Skiff'),
         h('p', reason),
-        h('pre', 'skiff dashboard'),
-        h(
-          'p.muted',
-          'This command prints a login link. If it is already running, press Enter there.',
-        ),
+        ...signInHelp(),
       ),
     ),
   );
 }
 
 async function signIn() {
+  provider = await request('/sign-in');
+  if (provider.issuer && location.pathname === '/callback') await returnFromProvider();
   const token = location.hash.match(/^#login=(.*)/)?.[1];
   if (token !== undefined) {
     history.replaceState(null, '', '#/');
@@ -77,9 +127,11 @@ async function start() {
   addEventListener('storage', event => event.key === 'session' && location.reload());
   try {
     state.connection = await signIn();
+    if (provider.issuer) await checkAccepted();
   } catch (error) {
     return showSignedOut(error.message);
   }
+  if (provider.issuer) setInterval(reloadWhenSignedOut, SESSION_CHECK_MS);
   await identify();
   installShortcuts();
   setRenderer(() => {
