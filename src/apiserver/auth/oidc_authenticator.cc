@@ -18,7 +18,7 @@ namespace {
 // Anybody can send a token with an unknown key, so this limits the load on the provider.
 constexpr absl::Duration kMinKeyFetchInterval = absl::Seconds(1);
 constexpr absl::Duration kKeyRetryInterval = absl::Seconds(10);
-// A key that the provider has withdrawn is accepted for this long at most.
+// A withdrawn key is accepted for this long, or for as long as the provider cannot be reached.
 constexpr absl::Duration kKeyRefreshInterval = absl::Minutes(5);
 constexpr size_t kMaxKeyWaiters = 256;
 constexpr size_t kMaxUnverifiedTokens = 4096;

@@ -84,7 +84,6 @@ bool ClientCaRotation::Handle(const std::shared_ptr<http::Exchange>& exchange, E
 void ClientCaRotation::Answer(const std::shared_ptr<http::Exchange>& exchange, Executor* loop) {
   const http::Request& request = exchange->request();
   const ClientCa& ca = *options_.ca;
-  // Only the root's key and workers' keys give a certificate that passes this after a rotation.
   if (exchange->tls()->peer_common_name().empty() && request.path == kClientCertificateRoute) {
     return apiserver::http::SendError(*exchange, api::Unauthorized("Unauthorized"));
   }
