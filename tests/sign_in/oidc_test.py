@@ -132,8 +132,8 @@ class ProviderTest(unittest.TestCase):
         provider.down = True
         server = serve(self.directory, self.addCleanup, provider.write_config()).start()
         old = provider.token("jane")
-        with contextlib.closing(http.client.HTTPSConnection(server.address,
-                                                            context=server.api.tls)) as connection:
+        connection = http.client.HTTPSConnection(server.address, context=Api(server.address).tls)
+        with contextlib.closing(connection):
             connection.request("GET", PODS, headers={"Authorization": f"Bearer {old}"})
             response = connection.getresponse()
             self.assertEqual((response.status, response.headers["Retry-After"]), (503, "1"))
