@@ -32,8 +32,10 @@ class KubeletPortTest(unittest.TestCase):
                 "metadata": {"name": node},
                 "spec": {"accessModes": ["ReadWriteOnce"],
                          "resources": {"requests": {"storage": "1Gi"}}}})
+            # The shell holds 4 MB, because the kernel reports small amounts of memory late.
             pod = image.pod(
-                node, "while :; do :; done", nodeSelector={"kubernetes.io/hostname": node},
+                node, "held=$(printf %4000000s); while :; do :; done",
+                nodeSelector={"kubernetes.io/hostname": node},
                 volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": node}}])
             pod["spec"]["containers"][0].update(
                 resources={"limits": {"cpu": "20m", "memory": "64Mi"}},
@@ -62,6 +64,8 @@ class KubeletPortTest(unittest.TestCase):
             main = {"container": "main", "image": image.IMAGE, **of_pod}
             eventually(lambda get=get, main=main: sum(samples(
                 get("/metrics/cadvisor"), "container_cpu_cfs_throttled_periods_total", **main)))
+            eventually(lambda get=get, main=main: sum(samples(
+                get("/metrics/cadvisor"), "container_memory_rss", **main)) > 3_000_000)
             text = get("/metrics/cadvisor")
             for name in ("cpu_usage_seconds_total", "cpu_cfs_periods_total", "memory_rss",
                          "cpu_cfs_throttled_seconds_total", "memory_working_set_bytes"):
