@@ -108,6 +108,14 @@ std::string PathPrefixOf(int fd) {
   return std::filesystem::read_symlink(absl::StrCat("/proc/self/fd/", fd), error).string() + "/";
 }
 
+std::vector<int> UnmarkedRings() {
+  std::vector<int> out = DescriptorsOfProcess();
+  std::erase_if(out, [](int fd) {
+    return fcntl(fd, F_GETSIG) != 0 || PathPrefixOf(fd) != "anon_inode:[io_uring]/";
+  });
+  return out;
+}
+
 void CloseMarkedDescriptors() {
   std::vector<int> unmarked, replaced;
   std::vector<std::string> trees;
@@ -167,15 +175,22 @@ void* ProcessBound::operator new(std::size_t size) { return ::operator new(size)
 
 void ProcessBound::operator delete(void* memory) { ::operator delete(memory); }
 
+int InitLoopForFork(uv_loop_s* loop) {
+  // Since 1.45, libuv opens an io_uring for each loop, and does not expose its descriptor.
+  if (uv_version() < 0x012d00) return uv_loop_init(loop);
+  const std::vector<int> before = UnmarkedRings();
+  const int error = uv_loop_init(loop);
+  for (const int fd : UnmarkedRings()) {
+    if (std::find(before.begin(), before.end(), fd) == before.end()) MarkForFork(fd);
+  }
+  return error;
+}
+
 void AddLoopForFork(UvExecutor* loop) {
   const uv_loop_t& uv = *loop->uv_loop();
   for (const int fd :
        {uv.backend_fd, uv.async_io_watcher.fd, uv.signal_pipefd[0], uv.signal_pipefd[1]}) {
     MarkForFork(fd);
-  }
-  // Since 1.45, libuv also opens an io_uring between these two, and does not expose it.
-  for (int fd = uv.backend_fd + 1; uv_version() >= 0x012d00 && fd < uv.signal_pipefd[0]; ++fd) {
-    if (PathPrefixOf(fd) == "anon_inode:[io_uring]/") MarkForFork(fd);
   }
   ForkedLoops& all = *LoopsOfProcess();
   const MutexLock lock(&all.mutex);

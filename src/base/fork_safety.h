@@ -10,6 +10,8 @@
 
 #include "absl/status/status.h"
 
+struct uv_loop_s;
+
 namespace skiff {
 
 class UvExecutor;
@@ -42,6 +44,8 @@ class ProcessBound {
   const int generation_ = ForkGeneration();
 };
 
+// Calls uv_loop_init, and marks the descriptor that the loop does not expose.
+int InitLoopForFork(uv_loop_s* loop);
 // Marks the descriptors of an initialized loop, and pauses it during forks until it is removed.
 void AddLoopForFork(UvExecutor* loop);
 void RemoveLoopForFork(UvExecutor* loop);

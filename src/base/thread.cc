@@ -68,7 +68,7 @@ absl::Status CheckSpareResources(int threads, int descriptors) {
 }
 
 absl::Status CheckEventLoopCanStart() {
-  constexpr int kLoopDescriptors = 4;  // epoll, an eventfd and the signal pipe.
+  constexpr int kLoopDescriptors = 5;  // epoll, an eventfd, the signal pipe and an io_uring.
   return CheckSpareResources(/*threads=*/1, kLoopDescriptors);
 }
 

@@ -27,7 +27,7 @@ std::thread SpawnWithoutSignals(const std::string& name, Executor::Task body) {
 
 UvExecutor::UvExecutor(std::string name) : name_(std::move(name)), rng_(Rng::FromSystem()) {
   WaitForResource([this] {
-    const int error = uv_loop_init(&loop_);
+    const int error = InitLoopForFork(&loop_);
     return error == 0 ? absl::OkStatus() : ErrnoStatus(-error, "cannot start an event loop");
   });
   wake_.data = this;
