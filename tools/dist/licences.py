@@ -55,8 +55,7 @@ def notices(packages: dict[str, str], kit_name: str, target: Target) -> str:
         raise DistError(f"the copyright files of {', '.join(sorted(unreviewed))} mention the GPL "
                         "or LGPL; read them, and list the packages in tools/dist/licences.py. "
                         "Code that is only under the GPL must not be linked")
-    # Version 3 of the LGPL incorporates the GPL, and requires a copy of both.
-    cited = "".join(texts.values()) + "common-licenses/LGPL-3 common-licenses/GPL-3"
+    cited = "".join(texts.values())
     texts["Apache-2.0"] = (ROOT / "LICENSE").read_text()
     for common in sorted(Path("/usr/share/common-licenses").iterdir()):
         if f"common-licenses/{common.name}" in cited:
