@@ -48,8 +48,9 @@ EOF
 chmod 755 "$scratch" "$scratch/init"
 # Its memory is an unlinked file in TMPDIR, which is best in memory itself.
 [ -w /dev/shm ] && export TMPDIR=/dev/shm
+# Version 6.12 of this kernel panics in these tests when libuv uses io_uring.
 timeout 380 "$kernel" mem=768M rootfstype=hostfs rootflags=/ ro init="$scratch/init" \
-  con=null con0=fd:0,fd:1 quiet < /dev/null > "$scratch/log" 2>&1
+  sysctl.kernel.io_uring_disabled=2 con=null con0=fd:0,fd:1 quiet < /dev/null > "$scratch/log" 2>&1
 cat "$scratch/log"
 if ! grep -q '^controllers:' "$scratch/log"; then
   echo "SKIPPED: user-mode-linux does not start on this machine: pure cgroup v2 is NOT tested"

@@ -228,7 +228,10 @@ TEST_CASE("ADamagedFileIsHealedOrRefusedByName") {
     // What is used of a file of records is at its beginning.
     const size_t used =
         HasRecords(name) ? bytes.find_last_not_of('\0', bytes.size() - kBlock) + 1 : bytes.size();
-    const bool matters = !absl::StartsWith(name, "OPTIONS") && name != "IDENTITY";
+    // Some versions of RocksDB leave the previous manifest, which is never read again.
+    const bool obsolete =
+        absl::StartsWith(name, "MANIFEST") && image.files().at("CURRENT") != name + "\n";
+    const bool matters = !absl::StartsWith(name, "OPTIONS") && name != "IDENTITY" && !obsolete;
     const size_t flips = !matters ? 5 : used < 64 ? used : 24;
     const int before = copies.refused();
     for (size_t i = 0; i < flips; ++i) {

@@ -169,7 +169,11 @@ TEST_CASE("CapabilityOpensItsCalls") {
   spec.name = "open";
   spec.add_capabilities = {};
   spec.seccomp_unconfined = true;
-  spec.args.back() = "userfaultfd 323 0xffff;io_uring_setup 425 1 0";
+  spec.args.back() = "userfaultfd 323 0xffff;keyctl 250 0 0 0";
+  // A kernel on which io_uring is disabled answers EPERM itself.
+  int disabled = 0;
+  std::ifstream("/proc/sys/kernel/io_uring_disabled") >> disabled;
+  if (disabled == 0) spec.args.back() += ";io_uring_setup 425 1 0";
   machine.Run(spec);
   CHECK_FALSE(absl::StrContains(machine.Log("open"), "EPERM"));
 }
