@@ -1,6 +1,7 @@
 // Which system calls a container may make: asked of the kernel, in containers.
 #include <linux/capability.h>
 
+#include <fstream>
 #include <set>
 
 #include "absl/strings/str_replace.h"
