@@ -1,8 +1,10 @@
 // The editor's texts. A draft lasts until it is applied or discarded, and survives a reload of the
 // tab unless it may hold a Secret, which is never written to the browser's storage.
+import { state } from './state.js';
 
 const drafts = new Map();
-const storageKey = key => `draft:${key}`;
+// After a session has expired, another user may sign in in the same tab.
+const storageKey = key => `draft:${JSON.stringify([state.user, key])}`;
 
 // { key, original, text }; `original` is undefined until the caller has loaded it.
 export function draftOf(key) {
