@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "api/validation/addresses.h"
 
 namespace skiff::network {
 namespace {
@@ -10,10 +12,21 @@ namespace {
 constexpr int kFirst = 2;   // After the network's own and the gateway's.
 constexpr int kLast = 254;  // The one after is for broadcasts.
 
+std::vector<std::string> SplitSimulatedSubnets(const std::string& subnets) {
+  return absl::StrSplit(subnets, ',');
+}
+
+std::string SimulatedAddress(const std::string& subnet, int number) {
+  auto address = api::IpAddress::ParseLoosely(subnet.substr(0, subnet.find('/')));
+  if (!address) return "";
+  address->bytes.back() = static_cast<uint8_t>(number);
+  return address->ToString();
+}
+
 }  // namespace
 
-SimulatedNetwork::SimulatedNetwork(const std::string& subnet)
-    : prefix_(subnet.substr(0, subnet.rfind('.') + 1)) {}
+SimulatedNetwork::SimulatedNetwork(const std::string& subnets)
+    : subnets_(SplitSimulatedSubnets(subnets)) {}
 
 absl::StatusOr<PodAddress> SimulatedNetwork::Attach(const std::string& pod_uid, int64_t) {
   MutexLock lock(&mutex_);
@@ -24,15 +37,16 @@ absl::StatusOr<PodAddress> SimulatedNetwork::Attach(const std::string& pod_uid, 
     int host = kFirst;
     while (taken.contains(host)) ++host;
     if (host > kLast) {
-      return absl::ResourceExhaustedError(absl::StrCat("every address of the pod subnet ", prefix_,
-                                                       "0/24 is taken: ", taken.size(),
+      return absl::ResourceExhaustedError(absl::StrCat("every address of the pod subnet ",
+                                                       subnets_[0], " is taken: ", taken.size(),
                                                        " pods have one each; delete some"));
     }
     lease = leases_.emplace(pod_uid, host).first;
   }
   PodAddress address;
-  address.ip = absl::StrCat(prefix_, lease->second);
-  address.gateway = absl::StrCat(prefix_, 1);
+  address.ip = SimulatedAddress(subnets_[0], lease->second);
+  if (subnets_.size() > 1) address.secondary_ip = SimulatedAddress(subnets_[1], lease->second);
+  address.gateway = SimulatedAddress(subnets_[0], 1);
   return address;
 }
 

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
@@ -16,8 +17,9 @@ namespace skiff::network {
 
 class SimulatedNetwork final : public PodNetwork {
  public:
-  // `subnet`: one of 256 addresses, as "10.128.3.0/24".
-  explicit SimulatedNetwork(const std::string& subnet);
+  // `subnets`: "10.128.3.0/24", "fd00:0:0:3::/64", or both with a comma, the primary first. A pod
+  // has the same number, below 255, in both.
+  explicit SimulatedNetwork(const std::string& subnets);
 
   absl::StatusOr<PodAddress> Attach(const std::string& pod_uid, int64_t head_pid) override;
   absl::Status Detach(const std::string& pod_uid) override;
@@ -29,7 +31,7 @@ class SimulatedNetwork final : public PodNetwork {
   void Restore(Leases leases);
 
  private:
-  const std::string prefix_;  // All but the last number of each address.
+  const std::vector<std::string> subnets_;
   mutable Mutex mutex_;
   Leases leases_ ABSL_GUARDED_BY(mutex_);
 };

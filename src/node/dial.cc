@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "node/pod_addresses.h"
 
 namespace skiff::node {
 
@@ -37,7 +38,7 @@ absl::StatusOr<UniqueFd> Dial(const std::string& host, int port, const Deadline&
   UniqueFd fd(socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   // The kubelet's own failure: as kFailedPrecondition it does not count against the container.
   if (!fd.valid()) return absl::FailedPreconditionError(ErrnoStatus(errno, "socket").message());
-  const std::string where = absl::StrCat("dial tcp ", host, ":", port);
+  const std::string where = absl::StrCat("dial tcp ", AddressWithPort(host, port));
   if (connect(fd.get(), reinterpret_cast<sockaddr*>(&address), size) == 0) return fd;
   int error = errno;
   if (error == EINPROGRESS) {

@@ -21,6 +21,7 @@
 #include "node/dial.h"
 #include "node/grpc_health.h"
 #include "node/http_get.h"
+#include "node/pod_addresses.h"
 #include "node/pod_env.h"
 #include "runtime/signals.h"
 
@@ -75,7 +76,7 @@ absl::Status GrpcCheck(const corev1::GRPCAction& action, const HandlerTarget& ta
                        absl::Duration timeout) {
   const Deadline deadline(target.clock, timeout);
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd fd, Dial(target.pod_ip, action.port(), deadline));
-  HealthCall call(absl::StrCat(target.pod_ip, ":", action.port()), action.service());
+  HealthCall call(AddressWithPort(target.pod_ip, action.port()), action.service());
   char buffer[1024];
   while (!call.done()) {
     SKIFF_RETURN_IF_ERROR(Send(fd.get(), call.TakeBytes(), deadline));

@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "base/status.h"
 #include "http/client.h"
+#include "node/pod_addresses.h"
 
 namespace skiff::node {
 namespace {
@@ -17,9 +18,7 @@ constexpr size_t kMostBody = 10 << 10;
 constexpr int kMostRequests = 10;
 
 http::ClientRequest ProbeRequest(const HttpPlace& place, const HttpHeaders& headers) {
-  const bool brackets = absl::StrContains(place.host, ':');
-  const std::string authority =
-      absl::StrCat(brackets ? "[" : "", place.host, brackets ? "]" : "", ":", place.port);
+  const std::string authority = AddressWithPort(place.host, place.port);
   http::ClientRequest request;
   request.url = absl::StrCat(place.tls ? "https://" : "http://", authority);
   for (const char c : place.path) {

@@ -303,10 +303,14 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (pod->object == nullptr || pod->object->revision() <= now->revision()) pod->object = now;
     const auto& typed = now->As<corev1::Pod>();
     if (pod->runtime == nullptr) pod->runtime = RuntimeFor(typed);
-    if (pod->ip.empty()) pod->ip = typed.status().pod_ip();
+    if (pod->ip.empty()) {
+      pod->ip = typed.status().pod_ip();
+      if (typed.status().pod_ips_size() > 1) pod->secondary_ip = typed.status().pod_ips(1).ip();
+    }
     // The previous kubelet may have died before it wrote a status, or had another address.
     if (pod->state && (pod->ip.empty() || pod->state->alive) && context_.HasHostAddress(*pod)) {
       pod->ip = options_.host_ip;
+      pod->secondary_ip = options_.secondary_host_ip;
     }
     if (pod->runtime == nullptr && before == nullptr) {
       Say(*pod, "Warning", "FailedCreatePodSandBox",
@@ -580,6 +584,8 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   places.node_name = options_.name;
   places.pod_ip = pod.ip;
   places.host_ip = options_.host_ip;
+  places.secondary_pod_ip = pod.secondary_ip;
+  places.secondary_host_ip = options_.secondary_host_ip;
   places.node_cpu_millis = options_.cpu_millis;
   places.node_memory_bytes = options_.memory_bytes;
   places.node_disk_bytes = options_.disk_bytes;

@@ -271,8 +271,11 @@ void Node::StartSandbox(const std::string& uid) {
   }
   network::PodNetwork* network =
       context_.HasOwnAddress(*pod) ? context_.NetworkOf(*runtime) : nullptr;
-  auto address =
-      std::make_shared<std::string>(context_.HasHostAddress(*pod) ? options_.host_ip : "");
+  auto address = std::make_shared<network::PodAddress>();
+  if (context_.HasHostAddress(*pod)) {
+    address->ip = options_.host_ip;
+    address->secondary_ip = options_.secondary_host_ip;
+  }
   ResizeMemory resize = pod->memory.resize;
   if (typed.status().qos_class() == "BestEffort") resize.given.clear();  // It cannot be resized.
   const bool makes_directories = !has_pod_directories_ && !places.volumes_dir.empty();
@@ -288,16 +291,15 @@ void Node::StartSandbox(const std::string& uid) {
         SKIFF_RETURN_IF_ERROR(KeepResizeRecord(volumes_dir, resize));
         SKIFF_ASSIGN_OR_RETURN(const runtime::PodState state, runtime->StartPod(spec));
         if (network == nullptr) return absl::OkStatus();
-        SKIFF_ASSIGN_OR_RETURN(const network::PodAddress given,
-                               network->Attach(spec.uid, state.head_pid));
-        *address = given.ip;
+        SKIFF_ASSIGN_OR_RETURN(*address, network->Attach(spec.uid, state.head_pid));
         return absl::OkStatus();
       },
       [this, uid, address, makes_directories](const absl::Status& status) {
         const PodPtr started = Find(uid);
         if (makes_directories || !status.ok()) has_pod_directories_ = status.ok();
         if (status.ok()) {
-          started->ip = *address;
+          started->ip = address->ip;
+          started->secondary_ip = address->secondary_ip;
           return;
         }
         // Tried again after a while: half a sandbox is none.

@@ -32,6 +32,7 @@ struct PodRecord {
   std::optional<runtime::PodState> state;
   PodMemory memory;
   std::string ip;
+  std::string secondary_ip;       // Of the other IP family, in a dual-stack cluster.
   bool busy = false;              // An action is in progress, or the pod is paused.
   bool paused = false;            // It waits before a failed action is retried.
   bool dirty = false;             // The runtime has reported a change since `state` was read.

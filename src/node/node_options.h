@@ -43,10 +43,11 @@ struct NodeOptions {
   std::string name;
   std::string state_dir;
   std::string host_ip = "127.0.0.1";
-  int kubelet_port = 0;  // Of the kubelet's HTTPS server at `host_ip`; 0 if there is none.
-  std::string cgroup;    // Holds the cgroups of the node's pods; empty if they are simulated.
+  std::string secondary_host_ip;  // Of the other IP family, on a dual-stack node.
+  int kubelet_port = 0;           // Of the kubelet's HTTPS server at `host_ip`; 0 if there is none.
+  std::string cgroup;  // Holds the cgroups of the node's pods; empty if they are simulated.
   std::shared_ptr<HostPaths> host_paths;  // Null if the node's pods are simulated.
-  std::string pod_cidr;
+  std::string pod_cidr;  // One subnet, or one of each IP family with a comma, the primary first.
   int64_t cpu_millis = 0;
   int64_t memory_bytes = 0;
   int64_t disk_bytes = 0;

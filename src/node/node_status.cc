@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "api/conditions.h"
 #include "api/host_limitations.h"
 #include "api/kubernetes_version.h"
@@ -15,6 +16,7 @@
 #include "base/architecture.h"
 #include "node/device_assignment.h"
 #include "node/devices/device_plugins.h"
+#include "node/pod_addresses.h"
 #include "node/unmet_requests.h"
 
 namespace skiff::node {
@@ -131,9 +133,9 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
   }
   api::SetMissingFeatures(options.missing_features, node->mutable_metadata());
   if (!options.pod_cidr.empty()) {
-    node->mutable_spec()->set_pod_cidr(options.pod_cidr);
-    node->mutable_spec()->clear_pod_cidrs();
-    node->mutable_spec()->add_pod_cidrs(options.pod_cidr);
+    const std::vector<std::string> subnets = absl::StrSplit(options.pod_cidr, ',');
+    node->mutable_spec()->set_pod_cidr(subnets.front());
+    node->mutable_spec()->mutable_pod_cidrs()->Assign(subnets.begin(), subnets.end());
   }
   corev1::NodeStatus* status = node->mutable_status();
   auto& capacity = *status->mutable_capacity();  // With what an operator has added to it.
@@ -146,12 +148,15 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
   AdvertiseDevices(options.devices, node);
   *status->mutable_allocatable() = capacity;
   status->clear_addresses();
-  for (const auto& [type, address] :
-       {std::pair("InternalIP", options.host_ip), std::pair("Hostname", options.name)}) {
+  const auto add_address = [status](const char* type, const std::string& address) {
     corev1::NodeAddress* added = status->add_addresses();
     added->set_type(type);
     added->set_address(address);
+  };
+  for (const std::string& ip : AddressList(options.host_ip, options.secondary_host_ip)) {
+    add_address("InternalIP", ip);
   }
+  add_address("Hostname", options.name);
   status->clear_daemon_endpoints();
   if (options.kubelet_port != 0) {
     status->mutable_daemon_endpoints()->mutable_kubelet_endpoint()->set_port(options.kubelet_port);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
 #include "node/env_file.h"
+#include "node/pod_addresses.h"
 
 namespace skiff::node {
 namespace {
@@ -116,7 +117,7 @@ void AddService(const corev1::Service& service, Variables* out) {
   for (const corev1::ServicePort& port : spec.ports()) {
     const std::string protocol = port.protocol().empty() ? "TCP" : port.protocol();
     const std::string url =
-        absl::StrCat(absl::AsciiStrToLower(protocol), "://", ip, ":", port.port());
+        absl::StrCat(absl::AsciiStrToLower(protocol), "://", AddressWithPort(ip, port.port()));
     const std::string one = absl::StrCat(prefix, "_PORT_", port.port(), "_", protocol);
     if (&port == &spec.ports(0)) Put(out, prefix + "_PORT", url);
     Put(out, one, url);

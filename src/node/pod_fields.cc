@@ -4,9 +4,11 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "api/pod_resources.h"
 #include "base/status.h"
+#include "node/pod_addresses.h"
 
 namespace skiff::node {
 namespace {
@@ -100,8 +102,14 @@ absl::StatusOr<std::string> FieldValue(const corev1::Pod& pod, const std::string
   if (path == "metadata.uid") return meta.uid();
   if (path == "spec.nodeName" || path == "spec.host") return places.node_name;
   if (path == "spec.serviceAccountName") return pod.spec().service_account_name();
-  if (path == "status.podIP" || path == "status.podIPs") return places.pod_ip;
-  if (path == "status.hostIP" || path == "status.hostIPs") return places.host_ip;
+  if (path == "status.podIP") return places.pod_ip;
+  if (path == "status.hostIP") return places.host_ip;
+  if (path == "status.podIPs") {
+    return absl::StrJoin(AddressList(places.pod_ip, places.secondary_pod_ip), ",");
+  }
+  if (path == "status.hostIPs") {
+    return absl::StrJoin(AddressList(places.host_ip, places.secondary_host_ip), ",");
+  }
   for (const auto& [prefix, map] : {std::pair("metadata.labels", &meta.labels()),
                                     std::pair("metadata.annotations", &meta.annotations())}) {
     if (path == prefix) return Lines(*map);

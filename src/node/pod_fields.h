@@ -39,6 +39,8 @@ struct PodPlaces {
   std::string node_name;
   std::string pod_ip;
   std::string host_ip;
+  std::string secondary_pod_ip;  // These two are of the other IP family, or empty.
+  std::string secondary_host_ip;
   int64_t node_cpu_millis = 0;    // Allocatable: what a container without a limit is said to have.
   int64_t node_memory_bytes = 0;  // Likewise.
   int64_t node_disk_bytes = 0;    // Likewise.

@@ -19,6 +19,7 @@
 #include "api/validation/addresses.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "node/pod_addresses.h"
 #include "node/pod_disk.h"
 #include "node/volume_files.h"
 
@@ -81,13 +82,21 @@ bool IsLoopbackNameserver(const std::string& server) {
   return absl::StartsWith(text, "127.") || text == "0.0.0.0" || text == "::1" || text == "::";
 }
 
-// The pod network has only IPv4. Cluster DNS asks an IPv6 name server on a pod's behalf, so it
-// takes that server's place in the order.
-std::vector<std::string> WithoutIpv6Nameservers(const std::vector<std::string>& servers,
-                                                const std::vector<std::string>& cluster_dns) {
+// A pod reaches neither a name server of an IP family that it lacks, nor a link-local one on a link
+// of the host.
+bool IsReachableNameserver(const std::string& server, const PodPlaces& places) {
+  if (absl::StrContains(server, '%') || absl::StartsWithIgnoreCase(server, "fe80:")) return false;
+  return !places.secondary_pod_ip.empty() || IsIpv6Text(server) == IsIpv6Text(places.pod_ip);
+}
+
+// Cluster DNS asks an unreachable name server on a pod's behalf, so it takes that server's place in
+// the order.
+std::vector<std::string> ReachableNameservers(const std::vector<std::string>& servers,
+                                              const PodPlaces& places) {
+  const std::vector<std::string>& cluster_dns = places.cluster_dns;
   std::vector<std::string> out;
   for (const std::string& server : servers) {
-    const bool replaced = absl::StrContains(server, ':') && !cluster_dns.empty();
+    const bool replaced = !IsReachableNameserver(server, places) && !cluster_dns.empty();
     AddOnce(&out, replaced ? cluster_dns.front() : server);
   }
   return out;
@@ -158,15 +167,17 @@ std::string HostsFile(const corev1::Pod& pod, const PodPlaces& places, const std
         "fe00::1\tip6-allnodes\n"
         "fe00::2\tip6-allrouters\n";
     const std::string full = FullName(pod, places);
-    const std::string ip = api::HasNoNetwork(pod.metadata()) ? "127.0.0.1" : places.pod_ip;
-    if (!ip.empty()) {
+    const std::string own = api::HasNoNetwork(pod.metadata()) ? "127.0.0.1" : places.pod_ip;
+    for (const std::string& ip : AddressList(own, places.secondary_pod_ip)) {
       absl::StrAppend(&out, ip, "\t", full, full.empty() ? "" : "\t", HostnameOf(pod), "\n");
     }
   }
   const std::string gateways = api::PodAnnotation(pod, api::kHostGatewayAnnotation);
   for (const absl::string_view name :
        absl::StrSplit(gateways, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty())) {
-    absl::StrAppend(&out, places.host_ip, "\t", name, "\n");
+    for (const std::string& ip : AddressList(places.host_ip, places.secondary_host_ip)) {
+      absl::StrAppend(&out, ip, "\t", name, "\n");
+    }
   }
   if (pod.spec().host_aliases().empty()) return out;
   absl::StrAppend(&out, "\n# Entries added by HostAliases.\n");
@@ -187,7 +198,7 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
   if (policy != "None" && !pod.spec().host_network() && !places.on_host && !places.host_resolvers) {
     // The pod's loopback is its own. Cluster DNS reaches the host's loopback on its behalf.
     std::erase_if(dns.nameservers, IsLoopbackNameserver);
-    dns.nameservers = WithoutIpv6Nameservers(dns.nameservers, places.cluster_dns);
+    dns.nameservers = ReachableNameservers(dns.nameservers, places);
     if (dns.nameservers.empty()) dns.nameservers = places.cluster_dns;
   }
   if (cluster && !places.cluster_dns.empty() && !places.host_resolvers) {

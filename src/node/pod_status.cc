@@ -9,6 +9,7 @@
 #include "api/containers.h"
 #include "api/host_limitations.h"
 #include "api/time.h"
+#include "node/pod_addresses.h"
 #include "node/pod_refusal.h"
 #include "node/resize.h"
 #include "node/run_pod.h"
@@ -396,9 +397,13 @@ corev1::PodStatus MakeStatus(const corev1::Pod& pod, const StatusInputs& inputs)
                                   ? before.start_time()
                                   : api::MakeTime(inputs.start_time.value_or(inputs.now));
   out.set_host_ip(inputs.host_ip);
-  if (!inputs.host_ip.empty()) out.add_host_ips()->set_ip(inputs.host_ip);
+  for (const std::string& ip : AddressList(inputs.host_ip, inputs.secondary_host_ip)) {
+    out.add_host_ips()->set_ip(ip);
+  }
   out.set_pod_ip(inputs.pod_ip);
-  if (!inputs.pod_ip.empty()) out.add_pod_ips()->set_ip(inputs.pod_ip);
+  for (const std::string& ip : AddressList(inputs.pod_ip, inputs.secondary_pod_ip)) {
+    out.add_pod_ips()->set_ip(ip);
+  }
 
   const auto has_begun = [](const corev1::ContainerStatus& status) {
     return !status.state().has_waiting() || status.last_state().has_terminated();

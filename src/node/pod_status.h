@@ -15,6 +15,8 @@ struct StatusInputs {
   std::map<std::string, bool> ready;  // By container: what its readiness probe says; none: it is.
   std::string pod_ip;
   std::string host_ip;
+  std::string secondary_pod_ip;  // These two are of the other IP family, or empty.
+  std::string secondary_host_ip;
   absl::Time now;
   std::optional<absl::Time> start_time;  // For a pod that has none yet; the default is `now`.
 };

@@ -129,6 +129,8 @@ void PodStatusWriter::Write(const std::string& uid) {
   inputs.ready = pod->ready;
   inputs.pod_ip = pod->ip;
   inputs.host_ip = node_.options.host_ip;
+  inputs.secondary_pod_ip = pod->secondary_ip;
+  inputs.secondary_host_ip = node_.options.secondary_host_ip;
   inputs.now = node_.loop->clock().Now();
   inputs.start_time = pod->reporting.start_time;
   corev1::PodStatus status = MakeStatusAfterReplacements(*pod, inputs);
