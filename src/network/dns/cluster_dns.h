@@ -27,7 +27,7 @@ struct ClusterDnsOptions {
   std::string domain = "cluster.local";
   // The file that names the upstream resolvers. Changes take effect within two seconds.
   std::string resolv_conf = "/etc/resolv.conf";
-  // Resolvers to use instead of those in that file, each "IP" or "IPV4:PORT".
+  // Resolvers to use instead of those in that file, each "IP", "IPV4:PORT" or "[IPV6]:PORT".
   std::vector<std::string> upstreams;
 };
 
@@ -37,9 +37,9 @@ class ClusterDns {
   ClusterDns(ClusterDnsOptions options, client::Client* client, UvExecutor* loop, Logger logger);
   ~ClusterDns();
 
-  // Answers queries on a bound IPv4 UDP socket and a bound TCP socket, which may belong to any
-  // network namespace. Call it once for each node; the nodes share records and cache. Forwarded
-  // queries leave from the loop thread's network namespace.
+  // Answers queries on a bound UDP socket and a bound TCP socket, which may belong to any
+  // network namespace. Call it once for each node and IP family; the nodes share records and cache.
+  // Forwarded queries leave from the loop thread's network namespace.
   //
   // Queries wait until the informers have synced. If that takes more than two seconds, cluster
   // names get SERVFAIL until then. kInvalidArgument: the domain or an upstream is malformed.

@@ -23,10 +23,11 @@ constexpr absl::Duration kAcceptRetryDelay = absl::Milliseconds(100);
 }  // namespace
 
 // The two ends of a UDP query. The response must come from the address that the query went to, or
-// conntrack does not translate it back; IP_PKTINFO carries that address.
+// conntrack does not translate it back; IP_PKTINFO or IPV6_PKTINFO carries that address.
 struct UdpPeer {
-  sockaddr_in address;
-  alignas(cmsghdr) char control[CMSG_SPACE(sizeof(in_pktinfo))];
+  sockaddr_in6 address;  // Or a sockaddr_in.
+  alignas(cmsghdr) char control[CMSG_SPACE(sizeof(in6_pktinfo))];
+  size_t control_size = sizeof control;
 
   msghdr Header(iovec* data) {
     msghdr header{};
@@ -35,13 +36,16 @@ struct UdpPeer {
     header.msg_iov = data;
     header.msg_iovlen = 1;
     header.msg_control = control;
-    header.msg_controllen = sizeof control;
+    header.msg_controllen = control_size;
     return header;
   }
 
   // Turns the received packet information into that of the response, which is routed normally.
-  void ClearInterface() {
-    std::memset(control + CMSG_LEN(0) + offsetof(in_pktinfo, ipi_ifindex), 0, sizeof(int));
+  void PrepareResponse(const msghdr& received) {
+    control_size = received.msg_controllen;
+    const size_t offset = address.sin6_family == AF_INET6 ? offsetof(in6_pktinfo, ipi6_ifindex)
+                                                          : offsetof(in_pktinfo, ipi_ifindex);
+    std::memset(control + CMSG_LEN(0) + offset, 0, sizeof(int));
   }
 };
 
@@ -62,7 +66,11 @@ Listener::Listener(Resolver* resolver, UvExecutor* loop) : resolver_(resolver), 
 absl::StatusOr<std::unique_ptr<Listener>> Listener::Open(UniqueFd udp, UniqueFd tcp,
                                                          Resolver* resolver, UvExecutor* loop) {
   const int on = 1;
-  if (setsockopt(udp.get(), IPPROTO_IP, IP_PKTINFO, &on, sizeof on) != 0) {
+  int family = AF_INET;
+  socklen_t size = sizeof family;
+  getsockopt(udp.get(), SOL_SOCKET, SO_DOMAIN, &family, &size);
+  if ((family == AF_INET6 ? setsockopt(udp.get(), IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof on)
+                          : setsockopt(udp.get(), IPPROTO_IP, IP_PKTINFO, &on, sizeof on)) != 0) {
     return ErrnoStatus(errno, "serve DNS over UDP");
   }
   // These two only improve performance. Accepted sockets inherit TCP_NODELAY.
@@ -93,6 +101,7 @@ void Listener::OnDatagrams() {
   for (int i = 0; i < kBatchDatagrams; ++i) {
     Batch::Slot& slot = batch_->slots[i];
     slot.data = {slot.query, sizeof slot.query};
+    slot.peer.control_size = sizeof slot.peer.control;
     batch_->received[i].msg_hdr = slot.peer.Header(&slot.data);
   }
   const int received = recvmmsg(udp_->fd(), batch_->received, kBatchDatagrams, 0, nullptr);
@@ -100,7 +109,7 @@ void Listener::OnDatagrams() {
   for (int i = 0; i < received; ++i) {
     Batch::Slot& slot = batch_->slots[i];
     const absl::string_view query(slot.query, batch_->received[i].msg_len);
-    slot.peer.ClearInterface();
+    slot.peer.PrepareResponse(batch_->received[i].msg_hdr);
     if (resolver_->AnswerRepeated(query, &slot.response)) {
       slot.data = {slot.response.data(), slot.response.size()};
       batch_->responses[ready++].msg_hdr = slot.peer.Header(&slot.data);

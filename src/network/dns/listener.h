@@ -18,7 +18,7 @@ namespace skiff::network::dns {
 
 class Listener {
  public:
-  // Both sockets are bound IPv4 sockets. Nothing is read until Start.
+  // Both sockets are bound, in either IP family. Nothing is read until Start.
   static absl::StatusOr<std::unique_ptr<Listener>> Open(UniqueFd udp, UniqueFd tcp,
                                                         Resolver* resolver, UvExecutor* loop);
   ~Listener();

@@ -17,18 +17,25 @@ std::string ServiceDnsName(const corev1::Service& service, const std::string& do
                       domain);
 }
 
-// Adds the address record of `name`, and with `reverse` the PTR record of an IPv4 address.
+// RFC 1035, section 3.5, and RFC 3596, section 2.5.
+std::string ReverseNameOf(const Record& address) {
+  const bool ipv4 = address.type == kTypeA;
+  std::string name;
+  for (auto it = address.data.rbegin(); it != address.data.rend(); ++it) {
+    const int byte = static_cast<uint8_t>(*it);
+    name += ipv4 ? absl::StrCat(byte, ".")
+                 : absl::StrCat(absl::Hex(byte & 0xf), ".", absl::Hex(byte >> 4), ".");
+  }
+  return WireName(name + (ipv4 ? "in-addr.arpa" : "ip6.arpa"));
+}
+
+// Adds the address record of `name`, and with `reverse` the PTR record of the address.
 void AddHostRecords(const std::string& name, const std::string& ip, bool reverse,
                     std::vector<Record>* out) {
   const Record address = AddressRecord(WireName(name), ip);
   if (address.owner.empty()) return;
   out->push_back(address);
-  if (!reverse || address.type != kTypeA) return;
-  std::string reversed;
-  for (auto it = address.data.rbegin(); it != address.data.rend(); ++it) {
-    absl::StrAppend(&reversed, static_cast<int>(static_cast<uint8_t>(*it)), ".");
-  }
-  out->push_back({WireName(reversed + "in-addr.arpa"), kTypePtr, address.owner});
+  if (reverse) out->push_back({ReverseNameOf(address), kTypePtr, address.owner});
 }
 
 // Adds the SRV record of a named port. Like CoreDNS, it also lists every port under the name of the
@@ -63,6 +70,8 @@ std::vector<Record> RecordsOfService(const api::ObjectPtr& object, const std::st
   }
   AddHostRecords(name, spec.cluster_ip(), /*reverse=*/true, &out);
   if (out.empty()) return out;  // It is headless.
+  if (spec.cluster_ips_size() > 1)
+    AddHostRecords(name, spec.cluster_ips(1), /*reverse=*/true, &out);
   for (const corev1::ServicePort& port : spec.ports()) AddSrvRecords(name, port, name, &out);
   if (service.metadata().name() == "kube-dns" && service.metadata().namespace_() == "kube-system") {
     AddHostRecords("ns.dns." + domain, spec.cluster_ip(), /*reverse=*/false, &out);

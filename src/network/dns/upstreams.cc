@@ -17,7 +17,8 @@ constexpr size_t kMostUpstreams = 3;
 constexpr absl::Duration kResolvConfInterval = absl::Seconds(2);
 
 std::optional<Upstream> ParseUpstream(const std::string& text) {
-  const std::vector<std::string> parts = absl::StrSplit(text, ':');
+  std::vector<std::string> parts = absl::StrSplit(text, ':');
+  if (text.starts_with('[')) parts = absl::StrSplit(absl::string_view(text).substr(1), "]:");
   const bool has_port = parts.size() == 2;
   addrinfo hints{};
   hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
@@ -42,8 +43,8 @@ absl::StatusOr<Upstreams> Upstreams::Make(std::string resolv_conf,
   for (const std::string& text : fixed) {
     std::optional<Upstream> upstream = ParseUpstream(text);
     if (!upstream) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("start cluster DNS: upstream \"", text, "\" is not IP or IPV4:PORT"));
+      return absl::InvalidArgumentError(absl::StrCat("start cluster DNS: upstream \"", text,
+                                                     "\" is not IP, IPV4:PORT or [IPV6]:PORT"));
     }
     if (out.list_.size() < kMostUpstreams) out.list_.push_back(*std::move(upstream));
   }

@@ -21,8 +21,8 @@ struct Upstream {
 
 class Upstreams {
  public:
-  // Uses `fixed` ("IP" or "IPV4:PORT") unless it is empty, and otherwise the name servers of the
-  // file. kInvalidArgument: an entry of `fixed` is malformed.
+  // Uses `fixed` ("IP", "IPV4:PORT" or "[IPV6]:PORT") unless it is empty, and otherwise the name
+  // servers of the file. kInvalidArgument: an entry of `fixed` is malformed.
   static absl::StatusOr<Upstreams> Make(std::string resolv_conf,
                                         const std::vector<std::string>& fixed);
 

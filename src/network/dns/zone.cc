@@ -121,8 +121,9 @@ std::string Zone::Lookup(absl::string_view name, uint16_t type, Response* respon
       for (const auto& [record, count] : records) {
         if (record.first != kTypeSrv) continue;
         const auto target = absl::string_view(record.second).substr(kSrvTargetOffset);
-        if (!std::exchange(seen[target], true))
-          AppendRecords(target, kTypeA, &response->additional);
+        if (std::exchange(seen[target], true)) continue;
+        AppendRecords(target, kTypeA, &response->additional);
+        AppendRecords(target, kTypeAaaa, &response->additional);
       }
     }
   } else if (IsWithin(name, pod_zone_)) {
