@@ -188,12 +188,13 @@ class ProxyHarness {
 
   std::shared_ptr<const ingress::RouteTable> MakeTable(bool trusts) const {
     const auto table = std::make_shared<ingress::RouteTable>();
-    if (trusts) table->trusted_proxies = {kLoopbackSubnet};
+    if (trusts) table->trusted_proxies = {*ingress::ClientRange::Parse("127.0.0.0/8")};
     ingress::VirtualHost& host = table->hosts[""];
     host.name_spaces = {""};
     const auto add = [&](const char* path, const ingress::RoutePolicy& policy, bool http2 = false) {
       const auto group = std::make_shared<ingress::EndpointGroup>();
-      group->endpoints = {{INADDR_LOOPBACK, ntohs(back_[http2 ? 1 : 0].address.sin_port)}};
+      group->endpoints = {
+          {ingress::MappedIpv4(INADDR_LOOPBACK), ntohs(back_[http2 ? 1 : 0].address.sin_port)}};
       group->protocol.http2 = http2;
       host.routes.push_back({.path = path,
                              .policy = std::make_shared<const ingress::RoutePolicy>(policy),

@@ -65,7 +65,7 @@ absl::StatusOr<http::ClientRequest> MakeSubrequest(const RouteTable& table,
   if (group != nullptr) {
     if (group->endpoints.empty()) return absl::UnavailableError("it has no ready endpoint");
     const Endpoint& endpoint = group->endpoints[group->next++ % group->endpoints.size()];
-    out.connect_to = absl::StrCat(FormatIpv4(endpoint.address), ":", endpoint.port);
+    out.connect_to = endpoint.ip().WithPort(endpoint.port);
     tls = group->protocol.tls;
     out.tls = http::ClientTls{.insecure = true};  // As with all endpoints.
   }

@@ -17,18 +17,6 @@ namespace {
 
 constexpr int kMappedPrefixBits = 96;
 
-ClientIp MappedIpv4(uint32_t address) { return uint64_t{0xffff} << 32 | address; }
-bool IsMappedIpv4(ClientIp ip) { return ip >> 32 == 0xffff; }
-
-std::optional<ClientIp> ParseClientIp(absl::string_view text) {
-  if (const std::optional<uint32_t> ipv4 = ParseIpv4(text)) return MappedIpv4(*ipv4);
-  in6_addr ipv6{};
-  if (inet_pton(AF_INET6, std::string(text).c_str(), &ipv6) != 1) return std::nullopt;
-  ClientIp ip = 0;
-  for (const uint8_t byte : ipv6.s6_addr) ip = ip << 8 | byte;
-  return ip;
-}
-
 // Some load balancers write "192.0.2.1:4711" and "[2001:db8::1]:4711".
 absl::string_view WithoutClientPort(absl::string_view text) {
   if (absl::ConsumePrefix(&text, "[")) return text.substr(0, text.find(']'));
@@ -55,6 +43,15 @@ absl::string_view LastListItem(const Fields& fields, absl::string_view name) {
 
 }  // namespace
 
+std::optional<ClientIp> ParseClientIp(absl::string_view text) {
+  if (const std::optional<uint32_t> ipv4 = ParseIpv4(text)) return MappedIpv4(*ipv4);
+  in6_addr ipv6{};
+  if (inet_pton(AF_INET6, std::string(text).c_str(), &ipv6) != 1) return std::nullopt;
+  ClientIp ip = 0;
+  for (const uint8_t byte : ipv6.s6_addr) ip = ip << 8 | byte;
+  return ip;
+}
+
 std::optional<ClientRange> ClientRange::Parse(absl::string_view text) {
   const size_t slash = text.find('/');
   const std::optional<ClientIp> base = ParseClientIp(text.substr(0, slash));
@@ -78,14 +75,10 @@ bool AnyRangeContains(const std::vector<ClientRange>& ranges, ClientIp ip) {
   return absl::c_any_of(ranges, [ip](const ClientRange& range) { return range.Contains(ip); });
 }
 
-Client IdentifyClient(const std::vector<Subnet>& trusted_proxies, const Peer& peer,
+Client IdentifyClient(const std::vector<ClientRange>& trusted_proxies, const Peer& peer,
                       const Head& request) {
-  const auto is_trusted = [&](ClientIp ip) {
-    return absl::c_any_of(trusted_proxies, [ip](const Subnet& range) {
-      return IsMappedIpv4(ip) && range.Contains(static_cast<uint32_t>(ip));
-    });
-  };
-  Client client{MappedIpv4(peer.ip), peer.address, peer.tls};
+  const auto is_trusted = [&](ClientIp ip) { return AnyRangeContains(trusted_proxies, ip); };
+  Client client{peer.ip, peer.address, peer.tls};
   if (!is_trusted(client.ip)) return client;
   client.behind_proxy = true;
   std::vector<absl::string_view> hops = ListItemsOf(request.fields, "x-forwarded-for");

@@ -12,9 +12,12 @@
 
 namespace skiff::network::ingress {
 
-// An IPv6 address, or an IPv4 address in its mapped form (RFC 4291, 2.5.5.2). The proxy listens on
-// IPv4, but a load balancer in front may have IPv6 clients.
+// An IPv6 address, or an IPv4 address in its mapped form (RFC 4291, 2.5.5.2).
 using ClientIp = absl::uint128;
+
+inline ClientIp MappedIpv4(uint32_t address) { return uint64_t{0xffff} << 32 | address; }
+inline bool IsMappedIpv4(ClientIp ip) { return ip >> 32 == 0xffff; }
+std::optional<ClientIp> ParseClientIp(absl::string_view text);
 
 struct ClientRange {
   ClientIp base = 0;
@@ -38,7 +41,7 @@ struct Client {
 };
 
 // Behind trusted proxies, the client is the last address in X-Forwarded-For that is not theirs.
-Client IdentifyClient(const std::vector<Subnet>& trusted_proxies, const Peer& peer,
+Client IdentifyClient(const std::vector<ClientRange>& trusted_proxies, const Peer& peer,
                       const Head& request);
 
 // Both return the first such value, or the empty string. Field names have any case.

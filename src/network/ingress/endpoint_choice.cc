@@ -12,7 +12,12 @@ namespace {
 
 // The same on all nodes, so that a client may reach any of them.
 uint64_t EndpointHash(uint64_t salt, const Endpoint& endpoint) {
-  return Rng(salt ^ (uint64_t{endpoint.address} << 16 | endpoint.port)).Next();
+  uint64_t address = static_cast<uint32_t>(endpoint.address);
+  if (!IsMappedIpv4(endpoint.address)) {
+    const uint64_t prefix = Rng(absl::Uint128High64(endpoint.address)).Next();
+    address = Rng(prefix ^ absl::Uint128Low64(endpoint.address)).Next();
+  }
+  return Rng(salt ^ (address << 16 | endpoint.port)).Next();
 }
 
 std::string AffinityCookieOf(const EndpointGroup& group, const Endpoint& endpoint) {

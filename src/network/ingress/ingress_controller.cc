@@ -20,7 +20,7 @@
 namespace skiff::network::ingress {
 
 struct ListenSettings {
-  std::string ip = "0.0.0.0";
+  std::string ip;  // Empty: every address.
   uint16_t http_port = 80;
   uint16_t https_port = 443;
 };
@@ -42,7 +42,7 @@ absl::StatusOr<ListenSettings> ReadListenSettings(const api::ObjectPtr& ingress_
   };
   for (const auto& [key, value] : ingress_class->meta().annotations()) {
     if (key == "skiff.dev/listen-address") {
-      if (!ParseIpv4(value)) return invalid(key, "an IPv4 address");
+      if (!ParseClientIp(value)) return invalid(key, "an IPv4 or IPv6 address");
       out.ip = value;
     } else if (key == "skiff.dev/http-port" || key == "skiff.dev/https-port") {
       uint32_t port = 0;
@@ -164,7 +164,11 @@ class IngressController::Reconciler {
     BuiltRoutes built = BuildRoutes(
         served_, {services_.objects(), slices_.objects(), secrets_.certificates(),
                   passwords_.Secrets(), node_.cluster_domain, options.ingress_exclusive_hosts});
-    built.table->trusted_proxies = options.ingress_trusted_proxies;
+    for (const auto& trusted : options.ingress_trusted_proxies) {
+      if (const auto range = ClientRange::Parse(trusted.ToString())) {
+        built.table->trusted_proxies.push_back(*range);
+      }
+    }
     // A deleted class is created again at once, and the ports stay until then.
     if (auto found = classes_.Get(absl::StrCat("/", api::kBuiltInIngressClass))) {
       listen_ = ReadListenSettings(found);
@@ -196,7 +200,8 @@ class IngressController::Reconciler {
         problems.push_back({one, "PortUnavailable", message});
     };
     report(listen_.status());
-    const ListenSettings wanted = listen_.value_or(ListenSettings());
+    ListenSettings wanted = listen_.value_or(ListenSettings());
+    if (wanted.ip.empty()) wanted.ip = node_.ipv6 ? "::" : "0.0.0.0";
     const bool open = listen_.ok() && !served_.empty();
     const absl::Status plain = proxy_.Listen(false, wanted.ip, open ? wanted.http_port : 0);
     const absl::Status secure =

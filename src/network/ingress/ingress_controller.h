@@ -20,6 +20,7 @@ struct IngressNode {
   std::string address;    // Its InternalIP.
   std::string state_dir;  // Holds large request bodies, in files without names.
   std::string cluster_domain;
+  bool ipv6 = false;  // Whether the cluster has IPv6. The proxy then listens in both families.
 };
 
 class IngressController {

@@ -23,7 +23,7 @@ BackendProtocol ProtocolOfServicePort(const corev1::ServicePort& port) {
 
 // Ready endpoints, or if there are none, those that still serve while they terminate.
 std::vector<Endpoint> UsableEndpointsOf(const std::vector<const api::Object*>& slices,
-                                        const std::string& port_name) {
+                                        const std::string& port_name, const std::string& family) {
   std::set<Endpoint> ready;
   std::set<Endpoint> terminating;
   for (const api::Object* object : slices) {
@@ -33,8 +33,8 @@ std::vector<Endpoint> UsableEndpointsOf(const std::vector<const api::Object*>& s
     });
     if (port == slice.ports().end()) continue;
     for (const discoveryv1::Endpoint& one : slice.endpoints()) {
-      const auto address = one.addresses().empty() ? std::nullopt : ParseIpv4(one.addresses(0));
-      if (!address || slice.address_type() != "IPv4") continue;
+      const auto address = one.addresses().empty() ? std::nullopt : ParseClientIp(one.addresses(0));
+      if (!address || slice.address_type() != family) continue;
       const Endpoint endpoint{*address, static_cast<uint16_t>(port->port())};
       const auto& state = one.conditions();
       if (!state.has_ready() || state.ready()) {
@@ -82,7 +82,12 @@ absl::StatusOr<std::shared_ptr<const EndpointGroup>> PolicyResolver::Group(
   std::shared_ptr<EndpointGroup>& group = groups_[{service, port->name(), *protocol}];
   if (group == nullptr) {
     group = std::make_shared<EndpointGroup>();
-    group->endpoints = UsableEndpointsOf(slices_[service], port->name());
+    // A dual-stack pod is in the slices of both families, and must count once.
+    const bool ipv6_first = !spec.ip_families().empty() && spec.ip_families(0) == "IPv6";
+    for (const bool ipv6 : {ipv6_first, !ipv6_first}) {
+      if (!group->endpoints.empty()) break;
+      group->endpoints = UsableEndpointsOf(slices_[service], port->name(), ipv6 ? "IPv6" : "IPv4");
+    }
     group->protocol = *protocol;
     group->salt = Fnv1a(found->second->meta().uid());
   }

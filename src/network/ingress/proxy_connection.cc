@@ -25,7 +25,7 @@ void ProxyConnection::Serve(std::shared_ptr<http::Socket> socket, absl::string_v
   socket_ = std::move(socket);
   to_client_ = true;
   address_ = socket_->client_address();
-  peer_ = {ParseIpv4(address_).value_or(0), address_, socket_->tls() != nullptr};
+  peer_ = {ParseClientIp(address_).value_or(0), address_, socket_->tls() != nullptr};
   SetDeadline(kRequestHeadMs);
   Establish();
   if (peer_.ip == 0) return Close();  // It has disconnected, and cannot be matched against ranges.
@@ -37,15 +37,14 @@ void ProxyConnection::Connect(const Destination& destination, uint32_t timeout_m
   connect_deadline_ms_ = loop_->now_ms() + timeout_ms;
   auto connecting = std::make_unique<Connecting>();
   connecting->connection = this;
-  connecting->socket = UniqueFd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  sockaddr_storage address;
+  const Endpoint& endpoint = destination.endpoint;
+  const socklen_t size = endpoint.ip().ToSocketAddress(endpoint.port, &address);
+  connecting->socket =
+      UniqueFd(socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   const int fd = connecting->socket.get();
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(destination.endpoint.address);
-  address.sin_port = htons(destination.endpoint.port);
   if (fd < 0 ||
-      (connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0 &&
-       errno != EINPROGRESS) ||
+      (connect(fd, reinterpret_cast<sockaddr*>(&address), size) != 0 && errno != EINPROGRESS) ||
       uv_poll_init(loop_->executor()->uv_loop(), &connecting->poll, fd) != 0) {
     return Schedule();  // Service closes it, after the caller has opened its stream.
   }

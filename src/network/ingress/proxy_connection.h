@@ -27,9 +27,10 @@ struct Destination {
   Endpoint endpoint;
   BackendProtocol protocol;
 
-  uint64_t key() const {
-    return uint64_t{endpoint.address} << 32 | uint64_t{endpoint.port} << 2 |
-           (protocol.http2 ? 2U : 0U) | (protocol.tls ? 1U : 0U);
+  using Key = std::pair<ClientIp, uint32_t>;
+  Key key() const {
+    return {endpoint.address,
+            uint32_t{endpoint.port} << 2 | (protocol.http2 ? 2U : 0U) | (protocol.tls ? 1U : 0U)};
   }
 };
 

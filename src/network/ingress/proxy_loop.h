@@ -97,7 +97,7 @@ class ProxyLoop {
   absl::flat_hash_set<std::shared_ptr<http::Socket>> handshakes_;
   absl::flat_hash_map<ProxyConnection*, std::shared_ptr<ProxyConnection>> connections_;
   // By Destination::key: the idle HTTP/1.1 connections, or all HTTP/2 connections.
-  absl::flat_hash_map<uint64_t, std::vector<ProxyConnection*>> pools_;
+  absl::flat_hash_map<Destination::Key, std::vector<ProxyConnection*>> pools_;
   std::list<Relay> relays_;
   std::vector<std::weak_ptr<ProxyConnection>> connecting_;  // The oldest comes first.
   absl::flat_hash_map<std::string, uint64_t> next_warning_ms_;

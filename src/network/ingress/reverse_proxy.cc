@@ -28,7 +28,7 @@ size_t ProxyLoopCount() {
 
 std::string HolderOfIngressPort(uint16_t port) {
   const absl::StatusOr<NetworkNamespace> host = NetworkNamespace::Current();
-  return host.ok() ? ProcessWithPort(*host, {0, IPPROTO_TCP, port}) : "";
+  return host.ok() ? ProcessWithPort(*host, {Ip(), IPPROTO_TCP, port}) : "";
 }
 
 }  // namespace
@@ -65,7 +65,8 @@ absl::Status ReverseProxy::StartLoops() {
 
 absl::Status ReverseProxy::Listen(bool tls, const std::string& ip, uint16_t port) {
   Port& slot = tls ? secure_ : plain_;
-  const std::string address = port == 0 ? "" : absl::StrCat(ip, ":", port);
+  const std::string host = ip.find(':') == std::string::npos ? ip : absl::StrCat("[", ip, "]");
+  const std::string address = port == 0 ? "" : absl::StrCat(host, ":", port);
   if (slot.address != address) slot = {address};
   if (port == 0 || slot.listener != nullptr) return absl::OkStatus();
   absl::StatusOr<http::Bound> bound = http::Bind(address);

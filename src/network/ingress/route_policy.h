@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "base/ip_address.h"
+#include "network/ingress/client_identity.h"
 #include "network/ingress/text_template.h"
 
 namespace re2 {
@@ -26,9 +28,14 @@ struct BackendProtocol {
 };
 
 struct Endpoint {
-  uint32_t address = 0;
+  ClientIp address = 0;
   uint16_t port = 0;
-  auto operator<=>(const Endpoint&) const = default;
+
+  bool operator==(const Endpoint&) const = default;
+  bool operator<(const Endpoint& other) const {
+    return address != other.address ? address < other.address : port < other.port;
+  }
+  Ip ip() const { return {IsMappedIpv4(address) ? IpFamily::kIpv4 : IpFamily::kIpv6, address}; }
 };
 
 struct EndpointGroup {

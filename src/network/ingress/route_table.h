@@ -53,7 +53,7 @@ struct RouteTable {
   std::vector<Route> last_resorts;  // For requests that no route of `hosts` matches.
   absl::flat_hash_map<std::string, std::vector<HostCertificate>> certificates;
   uint16_t https_port = 443;
-  std::vector<Subnet> trusted_proxies;
+  std::vector<ClientRange> trusted_proxies;
 
   // `host` is in lower case and has no port. All return null if there is none.
   const VirtualHost* HostFor(absl::string_view host) const;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/numeric/int128.h"
 #include "absl/strings/string_view.h"
 
 namespace skiff::network::ingress {
@@ -52,7 +53,7 @@ enum class Failure : uint8_t {
 
 // The client of a connection.
 struct Peer {
-  uint32_t ip = 0;
+  absl::uint128 ip = 0;  // A ClientIp.
   absl::string_view address;
   bool tls = false;
 };
