@@ -8,6 +8,8 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "base/ipv4.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 
 namespace skiff::network {
@@ -28,9 +30,11 @@ struct Packet {
 
 class RandomCluster {
  public:
-  explicit RandomCluster(int seed) : random_(seed) {
-    node_.pods = kOwn;
-    inputs_.pod_subnets = {kOwn, kOther};
+  // With `ipv6`, the addresses are the last 2^32 of IPv6, which makes any overflow visible.
+  RandomCluster(int seed, bool ipv6) : random_(seed) {
+    node_.ipv6 = ipv6;
+    node_.pods = IntervalOf(kOwn);
+    inputs_.pod_subnets = {IntervalOf(kOwn), IntervalOf(kOther)};
     for (const char* name : {"x", "y"}) {
       auto name_space = std::make_unique<corev1::Namespace>();
       name_space->mutable_metadata()->set_name(name);
@@ -45,9 +49,9 @@ class RandomCluster {
   // What the rules of the table do with the elements.
   bool Planned(uint32_t local, bool egress, const Packet& packet) const {
     const auto group =
-        Find(egress ? PolicySet::kEgressGroups : PolicySet::kIngressGroups, 0, local);
+        Find(egress ? PolicySet::kEgressGroups : PolicySet::kIngressGroups, 0, KeyOf(local));
     if (group.value() == kOpenGroup) return true;
-    const auto ports = Find(PolicySet::kPeers, *group, packet.peer);
+    const auto ports = Find(PolicySet::kPeers, *group, KeyOf(packet.peer));
     return ports && (*ports == kAllPortsClass ||
                      Find(PolicySet::kPorts, *ports, PortKey(packet.protocol, packet.port)));
   }
@@ -84,6 +88,25 @@ class RandomCluster {
   }
 
  private:
+  PolicyKey KeyOf(uint32_t address) const { return (node_.ipv6 ? ~LowBits(32) : 0) | address; }
+  Interval IntervalOf(const Subnet& subnet) const {
+    return {KeyOf(subnet.base), KeyOf(subnet.base | ~subnet.mask())};
+  }
+  static std::string Ipv6Of(uint32_t address) {
+    return absl::StrFormat("ffff:ffff:ffff:ffff:ffff:ffff:%x:%x", address >> 16, address & 0xffff);
+  }
+  static void ConvertToIpv6(std::string* cidr) {
+    const Subnet subnet = *Subnet::Parse(*cidr);
+    *cidr = absl::StrCat(Ipv6Of(subnet.base), "/", 96 + subnet.length);
+  }
+  template <typename Peers>
+  static void ConvertBlocksToIpv6(Peers* peers) {
+    for (networkingv1::NetworkPolicyPeer& peer : *peers) {
+      if (!peer.has_ip_block()) continue;
+      ConvertToIpv6(peer.mutable_ip_block()->mutable_cidr());
+      for (std::string& hole : *peer.mutable_ip_block()->mutable_except()) ConvertToIpv6(&hole);
+    }
+  }
   size_t Draw(size_t count) { return random_() % count; }
   template <typename T, size_t N>
   T Pick(const T (&choices)[N]) {
@@ -110,9 +133,11 @@ class RandomCluster {
     port->set_protocol(Pick({"TCP", "UDP"}));
     port->set_container_port(Pick(kPorts));
     if (kOwn.Contains(address)) {
-      inputs_.local_addresses[pod->metadata().uid()] = address;
+      inputs_.local_addresses[pod->metadata().uid()] = KeyOf(address);
     } else {
       pod->mutable_status()->set_pod_ip(FormatIpv4(address));
+      pod->mutable_status()->add_pod_ips()->set_ip(FormatIpv4(address));
+      pod->mutable_status()->add_pod_ips()->set_ip(Ipv6Of(address));
     }
     inputs_.pods.push_back(api::Object::Make(std::move(pod)));
     pods_[address] = &inputs_.pods.back()->As<corev1::Pod>();
@@ -150,8 +175,13 @@ class RandomCluster {
     DrawRule(in->mutable_from(), in->mutable_ports());
     auto* out = spec->add_egress();
     DrawRule(out->mutable_to(), out->mutable_ports());
-    policies_.push_back(api::Object::Make(std::move(policy)));
-    inputs_.policies.push_back(&parsed_.emplace_back(ParsePolicy(*policies_.back())));
+    policies_.push_back(api::Object::Make(std::make_unique<networkingv1::NetworkPolicy>(*policy)));
+    if (node_.ipv6) {
+      ConvertBlocksToIpv6(in->mutable_from());
+      ConvertBlocksToIpv6(out->mutable_to());
+    }
+    inputs_.policies.push_back(
+        &parsed_.emplace_back(ParsePolicy(*api::Object::Make(std::move(policy)))));
   }
 
   bool IsPeer(const networkingv1::NetworkPolicyPeer& peer, const corev1::Pod& own,
@@ -182,11 +212,11 @@ class RandomCluster {
   }
 
   // The blocks of one owner must not overlap.
-  std::optional<uint32_t> Find(PolicySet set, uint32_t owner, uint32_t key) const {
+  std::optional<uint32_t> Find(PolicySet set, uint32_t owner, PolicyKey key) const {
     std::optional<uint32_t> found;
     for (const PolicyElement& element : elements_) {
       if (element.set != set || element.owner != owner ||
-          !Subnet{element.key, 32 - element.free_bits}.Contains(key)) {
+          (key & ~LowBits(element.free_bits)) != element.key) {
         continue;
       }
       if (found) FAIL("two elements match one key");
@@ -196,7 +226,7 @@ class RandomCluster {
   }
 
   std::mt19937 random_;
-  NodeLayout node_;
+  PolicyScope node_;
   PolicyInputs inputs_;
   std::map<uint32_t, const corev1::Pod*> pods_;
   std::vector<api::ObjectPtr> policies_;
@@ -206,8 +236,8 @@ class RandomCluster {
 
 TEST_CASE("the planned sets allow exactly what random policies allow") {
   std::map<bool, int> verdicts;
-  for (int seed = 0; seed < 500; ++seed) {
-    RandomCluster cluster(seed);
+  for (int seed = 0; seed < 1000; ++seed) {
+    RandomCluster cluster(seed, /*ipv6=*/seed % 2 == 1);
     for (uint32_t i = 0; i < 400; ++i) {
       const Packet packet = cluster.DrawPacket();
       const uint32_t local = kOwn.base + 2 + i % 4;

@@ -8,7 +8,7 @@ Intervals MergeIntervals(std::vector<Interval> parts) {
   std::sort(parts.begin(), parts.end());
   Intervals merged;
   for (const Interval& part : parts) {
-    if (!merged.empty() && part.first <= uint64_t{merged.back().last} + 1) {
+    if (!merged.empty() && (part.first == 0 || part.first - 1 <= merged.back().last)) {
       merged.back().last = std::max(merged.back().last, part.last);
     } else {
       merged.push_back(part);
@@ -29,7 +29,7 @@ Intervals SubtractIntervals(Interval whole, const Intervals& holes) {
   return rest;
 }
 
-bool IntervalsContain(const Intervals& intervals, uint32_t number) {
+bool IntervalsContain(const Intervals& intervals, PolicyKey number) {
   const auto found = std::partition_point(intervals.begin(), intervals.end(),
                                           [&](const Interval& one) { return one.last < number; });
   return found != intervals.end() && found->first <= number;
@@ -37,16 +37,17 @@ bool IntervalsContain(const Intervals& intervals, uint32_t number) {
 
 std::vector<AlignedBlock> BlocksOf(Interval interval) {
   std::vector<AlignedBlock> blocks;
-  for (uint64_t base = interval.first; base <= interval.last;) {
+  for (PolicyKey base = interval.first;;) {
     int bits = 0;
-    for (; bits < 32; bits += kBlockStride) {
-      const uint64_t size = uint64_t{1} << (bits + kBlockStride);
-      if (base % size != 0 || base + size - 1 > interval.last) break;
+    for (; bits < 128; bits += kBlockStride) {
+      const PolicyKey low = LowBits(bits + kBlockStride);
+      if ((base & low) != 0 || (base | low) > interval.last) break;
     }
-    blocks.push_back({static_cast<uint32_t>(base), bits});
-    base += uint64_t{1} << bits;
+    blocks.push_back({base, bits});
+    const PolicyKey last = base | LowBits(bits);
+    if (last >= interval.last) return blocks;
+    base = last + 1;
   }
-  return blocks;
 }
 
 }  // namespace skiff::network

@@ -1,4 +1,4 @@
-// Sets of 32-bit numbers as lists of intervals: addresses, and ports with their protocol.
+// Sets of 128-bit numbers as lists of intervals: addresses, and ports with their protocol.
 //
 // Threads: any; pure.
 #pragma once
@@ -8,9 +8,17 @@
 
 namespace skiff::network {
 
+// An IPv6 address; or an IPv4 address or a port key, in the lowest 32 bits.
+using PolicyKey = __uint128_t;
+
+// Returns the key whose lowest `count` bits are set.
+constexpr PolicyKey LowBits(int count) {
+  return count >= 128 ? ~PolicyKey{0} : (PolicyKey{1} << count) - 1;
+}
+
 struct Interval {
-  uint32_t first = 0;
-  uint32_t last = 0;  // Included.
+  PolicyKey first = 0;
+  PolicyKey last = 0;  // Included.
   auto operator<=>(const Interval&) const = default;
 };
 
@@ -19,11 +27,11 @@ using Intervals = std::vector<Interval>;
 
 Intervals MergeIntervals(std::vector<Interval> parts);
 Intervals SubtractIntervals(Interval whole, const Intervals& holes);
-bool IntervalsContain(const Intervals& intervals, uint32_t number);
+bool IntervalsContain(const Intervals& intervals, PolicyKey number);
 
 // The numbers that equal `base` except in their lowest `free_bits` bits.
 struct AlignedBlock {
-  uint32_t base = 0;
+  PolicyKey base = 0;
   int free_bits = 0;
 };
 

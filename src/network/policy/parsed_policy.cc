@@ -3,24 +3,19 @@
 #include <algorithm>
 
 #include "k8s.io/api/networking/v1/generated.pb.h"
+#include "network/policy/policy_scope.h"
 #include "network/proxy/port_routes.h"
 
 namespace skiff::network {
 namespace {
 
-std::optional<Interval> IntervalOfCidr(const std::string& text) {
-  const std::optional<Subnet> subnet = ParseApiCidr(text);
-  if (!subnet) return std::nullopt;
-  return Interval{subnet->base, subnet->base | ~subnet->mask()};
-}
-
 // Exceptions apply to their own block only: another block or rule may still allow them.
-void AddIpBlock(const networkingv1::IPBlock& block, std::vector<Interval>* blocks) {
-  const std::optional<Interval> whole = IntervalOfCidr(block.cidr());
+void AddIpBlock(const networkingv1::IPBlock& block, bool ipv6, std::vector<Interval>* blocks) {
+  const std::optional<Interval> whole = ParsePolicyCidr(block.cidr(), ipv6);
   if (!whole) return;
   std::vector<Interval> holes;
   for (const std::string& text : block.except()) {
-    const std::optional<Interval> hole = IntervalOfCidr(text);
+    const std::optional<Interval> hole = ParsePolicyCidr(text, ipv6);
     if (!hole) return;
     holes.push_back(*hole);
   }
@@ -49,10 +44,14 @@ template <typename Peers, typename Ports>
 ParsedRule ParseRule(const std::string& name_space, const Peers& peers, const Ports& ports) {
   ParsedRule rule;
   rule.name_space = name_space;
-  if (peers.empty()) rule.blocks.push_back({0, ~0U});
+  if (peers.empty()) {
+    rule.ipv4_blocks.push_back({0, LowBits(32)});
+    rule.ipv6_blocks.push_back({0, LowBits(128)});
+  }
   for (const networkingv1::NetworkPolicyPeer& peer : peers) {
     if (peer.has_ip_block()) {
-      AddIpBlock(peer.ip_block(), &rule.blocks);
+      AddIpBlock(peer.ip_block(), /*ipv6=*/false, &rule.ipv4_blocks);
+      AddIpBlock(peer.ip_block(), /*ipv6=*/true, &rule.ipv6_blocks);
       continue;
     }
     PeerSelector& selector = rule.selectors.emplace_back();
@@ -61,7 +60,8 @@ ParsedRule ParseRule(const std::string& name_space, const Peers& peers, const Po
   }
   if (ports.empty()) rule.ports.push_back(kAllPorts);
   for (const networkingv1::NetworkPolicyPort& port : ports) AddPolicyPort(port, &rule);
-  rule.blocks = MergeIntervals(std::move(rule.blocks));
+  rule.ipv4_blocks = MergeIntervals(std::move(rule.ipv4_blocks));
+  rule.ipv6_blocks = MergeIntervals(std::move(rule.ipv6_blocks));
   rule.ports = MergeIntervals(std::move(rule.ports));
   return rule;
 }

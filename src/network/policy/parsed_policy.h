@@ -31,11 +31,14 @@ struct NamedPort {
 
 struct ParsedRule {
   std::string name_space;  // The policy's.
-  Intervals blocks;        // Every address, if the rule names no peer.
+  // Every address, if the rule names no peer.
+  Intervals ipv4_blocks;
+  Intervals ipv6_blocks;
   std::vector<PeerSelector> selectors;
   Intervals ports;  // Of port keys.
   std::vector<NamedPort> named_ports;
 
+  const Intervals& blocks(bool ipv6) const { return ipv6 ? ipv6_blocks : ipv4_blocks; }
   // Returns `ports` and the ports of `pod` that the rule names.
   Intervals PortsAt(const corev1::Pod& pod) const;
 };
@@ -48,7 +51,7 @@ struct ParsedPolicy {
   std::optional<std::vector<ParsedRule>> egress;
 };
 
-// A part that cannot be parsed, such as an IPv6 block, allows nothing.
+// A part that cannot be parsed allows nothing.
 ParsedPolicy ParsePolicy(const api::Object& network_policy);
 
 }  // namespace skiff::network

@@ -6,7 +6,6 @@ namespace skiff::network {
 namespace {
 
 constexpr char kNginxNamespace[] = "ingress-nginx";
-constexpr uint32_t kDnsServiceOffset = 10;
 
 // The pods and the namespace that the built-in servers match as.
 struct BuiltinPeers {
@@ -44,30 +43,38 @@ struct BuiltinPeers {
   api::LabelSelector::Labels nginx_namespace;
 };
 
+PolicyKey HostKeyOfSubnet(const Interval& pod_subnet) { return pod_subnet.first + 1; }
+
 // Returns 0 for a pod that is finished or uses its host's network. `subnets` is sorted.
-uint32_t PublishedPodAddress(const corev1::Pod& pod, const std::vector<Subnet>& subnets) {
+PolicyKey PublishedPodAddress(const corev1::Pod& pod, const std::vector<Interval>& subnets,
+                              bool ipv6) {
   const std::string& phase = pod.status().phase();
   if (pod.spec().host_network() || phase == "Succeeded" || phase == "Failed") return 0;
-  const uint32_t address = ParseIpv4(pod.status().pod_ip()).value_or(0);
-  const auto after = std::upper_bound(subnets.begin(), subnets.end(), Subnet{address, 32});
+  PolicyKey address = ParsePolicyAddress(pod.status().pod_ip(), ipv6).value_or(0);
+  if (address == 0 && pod.status().pod_ips_size() > 1) {
+    address = ParsePolicyAddress(pod.status().pod_ips(1).ip(), ipv6).value_or(0);
+  }
+  const auto after =
+      std::upper_bound(subnets.begin(), subnets.end(), Interval{address, LowBits(128)});
   if (after == subnets.begin()) return 0;
-  const Subnet& subnet = *std::prev(after);
-  return subnet.Contains(address) && address > HostAddress(subnet) ? address : 0;
+  const Interval& subnet = *std::prev(after);
+  return address <= subnet.last && address > HostKeyOfSubnet(subnet) ? address : 0;
 }
 
 }  // namespace
 
-PeerIndex::PeerIndex(const PolicyInputs& inputs, const NodeLayout& node)
+PeerIndex::PeerIndex(const PolicyInputs& inputs, const PolicyScope& node)
     : inputs_(inputs), node_(node) {
-  std::vector<Subnet> others = inputs.pod_subnets;
+  std::vector<Interval> others = inputs.pod_subnets;
   std::erase(others, node.pods);
   std::sort(others.begin(), others.end());
-  std::map<uint32_t, const corev1::Pod*> by_address;
+  std::map<PolicyKey, const corev1::Pod*> by_address;
   for (const api::ObjectPtr& object : inputs.pods) {
     const auto& pod = object->As<corev1::Pod>();
     const auto local = inputs.local_addresses.find(object->meta().uid());
-    const uint32_t address =
-        local != inputs.local_addresses.end() ? local->second : PublishedPodAddress(pod, others);
+    const PolicyKey address = local != inputs.local_addresses.end()
+                                  ? local->second
+                                  : PublishedPodAddress(pod, others, node.ipv6);
     if (address == 0) continue;
     // A pod that is being deleted may still show an address that another pod has now.
     const corev1::Pod*& holder = by_address[address];
@@ -96,7 +103,7 @@ bool PeerIndex::Selects(const ParsedRule& rule, const corev1::Pod& pod) const {
 const Intervals& PeerIndex::Resolve(const ParsedRule& rule, bool sources) {
   const auto [entry, added] = resolved_.try_emplace(&rule);
   if (!added) return entry->second;
-  std::vector<Interval> found = rule.blocks;
+  std::vector<Interval> found = rule.blocks(node_.ipv6);
   for (const PeerSelector& peer : rule.selectors) {
     const auto add_pods_of = [&](const std::string& name_space) {
       for (const AddressedPod& one : by_namespace_[name_space]) {
@@ -116,8 +123,8 @@ const Intervals& PeerIndex::Resolve(const ParsedRule& rule, bool sources) {
   const BuiltinPeers& builtin = BuiltinPeers::Get();
   if (sources && inputs_.ingress_proxy &&
       (Selects(rule, builtin.proxy) || Selects(rule, builtin.nginx_proxy))) {
-    for (const Subnet& subnet : inputs_.pod_subnets) {
-      found.push_back({HostAddress(subnet), HostAddress(subnet)});
+    for (const Interval& subnet : inputs_.pod_subnets) {
+      found.push_back({HostKeyOfSubnet(subnet), HostKeyOfSubnet(subnet)});
     }
   }
   entry->second = MergeIntervals(std::move(found));
@@ -126,8 +133,9 @@ const Intervals& PeerIndex::Resolve(const ParsedRule& rule, bool sources) {
 
 Intervals PeerIndex::DnsPorts(const ParsedRule& rule) const {
   const corev1::Pod& dns = BuiltinPeers::Get().dns;
-  const bool matches = Selects(rule, dns) || IntervalsContain(rule.blocks, node_.router()) ||
-                       IntervalsContain(rule.blocks, node_.services.base + kDnsServiceOffset);
+  const Intervals& blocks = rule.blocks(node_.ipv6);
+  const bool matches = Selects(rule, dns) || IntervalsContain(blocks, node_.router()) ||
+                       IntervalsContain(blocks, node_.dns_service_address());
   return matches ? rule.PortsAt(dns) : Intervals();
 }
 

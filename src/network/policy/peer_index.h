@@ -9,30 +9,31 @@
 #include <vector>
 
 #include "api/object.h"
-#include "network/node_layout.h"
 #include "network/policy/parsed_policy.h"
+#include "network/policy/policy_scope.h"
 
 namespace skiff::network {
 
+// The addresses are those of one IP family.
 struct PolicyInputs {
   std::vector<const ParsedPolicy*> policies;
   std::vector<api::ObjectPtr> pods;  // Of the whole cluster.
   std::vector<api::ObjectPtr> namespaces;
-  std::vector<Subnet> pod_subnets;  // Of every node.
+  std::vector<Interval> pod_subnets;  // Of every node.
   // The addresses of this node's pods by UID. They are known before the pods' status shows them.
-  std::map<std::string, uint32_t> local_addresses;
+  std::map<std::string, PolicyKey> local_addresses;
   bool ingress_proxy = true;  // Whether the nodes run it.
 };
 
 struct AddressedPod {
-  uint32_t address = 0;
+  PolicyKey address = 0;
   const corev1::Pod* pod = nullptr;
 };
 
 class PeerIndex {
  public:
   // The arguments outlive the index.
-  PeerIndex(const PolicyInputs& inputs, const NodeLayout& node);
+  PeerIndex(const PolicyInputs& inputs, const PolicyScope& node);
 
   // The pods that have an address in the pod network, in the order of addresses.
   const std::vector<AddressedPod>& pods() const { return pods_; }
@@ -47,7 +48,7 @@ class PeerIndex {
   bool Selects(const ParsedRule& rule, const corev1::Pod& pod) const;
 
   const PolicyInputs& inputs_;
-  const NodeLayout& node_;
+  const PolicyScope& node_;
   std::vector<AddressedPod> pods_;
   std::map<std::string, std::vector<AddressedPod>> by_namespace_;
   std::map<std::string, const api::LabelSelector::Labels*> namespace_labels_;

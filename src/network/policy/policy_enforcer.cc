@@ -26,15 +26,32 @@ bool SameLabels(const api::Object& a, const api::Object& b) {
          });
 }
 
+absl::string_view SecondaryPodIp(const corev1::PodStatus& status) {
+  return status.pod_ips_size() > 1 ? absl::string_view(status.pod_ips(1).ip()) : "";
+}
+
+std::vector<std::string> PodCidrsOfPeer(const api::Object& node) {
+  const corev1::NodeSpec& spec = node.As<corev1::Node>().spec();
+  if (spec.pod_cidrs().empty()) return {spec.pod_cidr()};
+  return {spec.pod_cidrs().begin(), spec.pod_cidrs().end()};
+}
+
+std::vector<PolicyTable> PolicyTablesOf(const NodeNamespace& node, NetlinkSocket* netfilter) {
+  std::vector<PolicyTable> tables;
+  for (const NodeLayout& layout : node.layouts()) tables.emplace_back(&layout, netfilter);
+  return tables;
+}
+
 bool SamePeer(const api::Object& a, const api::Object& b) {
   const corev1::PodStatus& before = a.As<corev1::Pod>().status();
   const corev1::PodStatus& now = b.As<corev1::Pod>().status();
   return a.meta().uid() == b.meta().uid() && before.pod_ip() == now.pod_ip() &&
-         before.phase() == now.phase() && SameLabels(a, b);
+         SecondaryPodIp(before) == SecondaryPodIp(now) && before.phase() == now.phase() &&
+         SameLabels(a, b);
 }
 
 bool SamePodSubnet(const api::Object& a, const api::Object& b) {
-  return a.As<corev1::Node>().spec().pod_cidr() == b.As<corev1::Node>().spec().pod_cidr();
+  return PodCidrsOfPeer(a) == PodCidrsOfPeer(b);
 }
 
 }  // namespace
@@ -73,13 +90,13 @@ PolicyEnforcer::PolicyEnforcer(const NodeNamespace* node, const PodLinks* links,
       loop_(loop),
       logger_(std::move(logger)),
       marker_path_(node->layout().state_dir + "/network-policy"),
-      table_(&node->layout(), netfilter),
+      tables_(PolicyTablesOf(*node, netfilter)),
       policies_(client, loop, api::ResourceOf<networkingv1::NetworkPolicy>()),
       add_ons_(client, loop, [this](const api::AddOns&) { ScheduleSync(); }),
       enforcing_(access(marker_path_.c_str(), F_OK) == 0),
-      table_lost_(enforcing_ && !table_.Exists()) {
+      table_lost_(enforcing_ && !TablesExist()) {
   if (table_lost_) ScheduleSync();
-  for (const auto& [uid, address] : links->Addresses()) admitted_.insert(uid);
+  for (const auto& [uid, number] : links->Numbers()) admitted_.insert(uid);
   policies_.AddHandler([this](const auto& before, const auto& now) { OnPolicy(before, now); });
   policies_.Start();
 }
@@ -92,6 +109,11 @@ PolicyEnforcer::~PolicyEnforcer() {
 
 bool PolicyEnforcer::disabled() const {
   return add_ons_.add_ons() && add_ons_.add_ons()->IsDisabled(api::AddOn::kNetworkPolicy);
+}
+
+bool PolicyEnforcer::TablesExist() const {
+  return std::all_of(tables_.begin(), tables_.end(),
+                     [](const PolicyTable& table) { return table.Exists(); });
 }
 
 bool PolicyEnforcer::HasPoliciesFor(const Admission& admission) const {
@@ -113,23 +135,22 @@ void PolicyEnforcer::OnPolicy(const api::ObjectPtr& before, const api::ObjectPtr
 }
 
 void PolicyEnforcer::Rebuild() {
-  table_.Invalidate();
-  table_lost_ = enforcing_ && !table_.Exists();
+  for (PolicyTable& table : tables_) table.Invalidate();
+  table_lost_ = enforcing_ && !TablesExist();
   programmed_pods_.clear();
   ScheduleSync();
 }
 
-void PolicyEnforcer::Admit(const std::string& pod_uid, uint32_t address,
+void PolicyEnforcer::Admit(const std::string& pod_uid, uint32_t number,
                            std::function<void(absl::Status)> done) {
   admitted_.insert(pod_uid);
   const auto known = programmed_pods_.find(pod_uid);
-  if ((disabled() && !enforcing_) ||
-      (known != programmed_pods_.end() && known->second == address)) {
-    used_addresses_.insert(address);
+  if ((disabled() && !enforcing_) || (known != programmed_pods_.end() && known->second == number)) {
+    used_numbers_.insert(number);
     ScheduleSync();
     return done(absl::OkStatus());
   }
-  admissions_[pod_uid] = {address, std::move(done), loop_->clock().Monotonic() + kAdmissionPatience,
+  admissions_[pod_uid] = {number, std::move(done), loop_->clock().Monotonic() + kAdmissionPatience,
                           std::nullopt};
   ListPolicies();
   ScheduleRetry();
@@ -183,7 +204,7 @@ void PolicyEnforcer::ScheduleRetry() {
 }
 
 void PolicyEnforcer::Retry() {
-  const std::map<std::string, uint32_t> leased = links_->Addresses();
+  const std::map<std::string, uint32_t> leased = links_->Numbers();
   for (auto it = admissions_.begin(); it != admissions_.end();) {
     Admission& admission = it->second;
     if (admission.done && admission.deadline <= loop_->clock().Monotonic()) {
@@ -201,9 +222,13 @@ void PolicyEnforcer::Retry() {
 absl::Status PolicyEnforcer::GiveUpWaiting(Admission* admission) {
   absl::Status status;
   if (enforcing_) {
-    status = table_lost_ ? Program({}) : table_.Block(admission->address);
+    if (table_lost_) {
+      status = BlockAllPods();
+    } else {
+      for (PolicyTable& table : tables_) status.Update(table.Block(admission->number));
+    }
     logger_.Warning("the pod at %s is blocked until its NetworkPolicies can be read",
-                    FormatIpv4(admission->address));
+                    (node_->layout().pods.base + admission->number).ToString());
   } else if (admission->revision.value_or(0) != 0 || !parsed_.empty()) {
     status = absl::UnavailableError("the node has not programmed its NetworkPolicies yet");
   }
@@ -214,16 +239,18 @@ absl::Status PolicyEnforcer::GiveUpWaiting(Admission* admission) {
 absl::Status PolicyEnforcer::Complete(Admission* admission, const absl::Status& status) {
   if (!admission->done) return status;
   absl::Status result = status;
-  const bool reused = !used_addresses_.insert(admission->address).second || !node_->created();
+  const bool reused = !used_numbers_.insert(admission->number).second || !node_->created();
   if (result.ok() && enforcing_ && reused) {
-    result = DeleteFlowsOfAddress(netfilter_, admission->address);
+    for (const NodeLayout& layout : node_->layouts()) {
+      result.Update(DeleteFlowsOfAddress(netfilter_, layout.pods.base + admission->number));
+    }
   }
   std::exchange(admission->done, nullptr)(result);
   return result;
 }
 
 absl::Status PolicyEnforcer::Sync() {
-  std::map<std::string, uint32_t> local = links_->Addresses();
+  std::map<std::string, uint32_t> local = links_->Numbers();
   std::erase_if(admitted_, [&](const std::string& uid) { return !local.contains(uid); });
   std::erase_if(local, [&](const auto& lease) {
     const auto waiting = admissions_.find(lease.first);
@@ -236,7 +263,7 @@ absl::Status PolicyEnforcer::Sync() {
   } else if (disabled() || policies_.current()) {
     SKIFF_RETURN_IF_ERROR(StopEnforcing());
   }
-  if (table_lost_) SKIFF_RETURN_IF_ERROR(Program({}));
+  if (table_lost_) SKIFF_RETURN_IF_ERROR(BlockAllPods());
   for (auto it = admissions_.begin(); it != admissions_.end();) {
     const bool ready = enforcing_ ? programmed_pods_.contains(it->first)
                                   : disabled() || (!needed && HasPoliciesFor(it->second));
@@ -246,31 +273,47 @@ absl::Status PolicyEnforcer::Sync() {
   return absl::OkStatus();
 }
 
-absl::Status PolicyEnforcer::Enforce(std::map<std::string, uint32_t> local_addresses) {
-  if (peers_ == nullptr) {
-    peers_ = std::make_unique<PeerInformers>(client_, loop_, [this] { ScheduleSync(); });
-  }
-  if (!policies_.synced() || !peers_->synced()) return absl::OkStatus();
+PolicyInputs PolicyEnforcer::InputsFor(const PolicyScope& scope,
+                                       const std::map<std::string, uint32_t>& local_numbers) const {
   PolicyInputs inputs;
   for (const auto& [key, policy] : parsed_) inputs.policies.push_back(&policy);
   for (const auto& [key, pod] : peers_->pods.objects()) inputs.pods.push_back(pod);
   inputs.namespaces = peers_->namespaces.In("");
   for (const auto& [key, node] : peers_->nodes.objects()) {
-    const auto subnet = Subnet::Parse(node->As<corev1::Node>().spec().pod_cidr());
-    if (subnet.ok()) inputs.pod_subnets.push_back(*subnet);
+    for (const std::string& cidr : PodCidrsOfPeer(*node)) {
+      if (const auto subnet = ParsePolicyCidr(cidr, scope.ipv6))
+        inputs.pod_subnets.push_back(*subnet);
+    }
   }
   inputs.ingress_proxy =
       !add_ons_.add_ons() || !add_ons_.add_ons()->IsDisabled(api::AddOn::kIngress);
-  inputs.local_addresses = std::move(local_addresses);
-  SKIFF_RETURN_IF_ERROR(Program(PlanPolicySets(inputs, node_->layout())));
-  for (const api::ObjectPtr& pod : inputs.pods) {
-    const auto local = inputs.local_addresses.find(pod->meta().uid());
-    if (local != inputs.local_addresses.end()) programmed_pods_.insert(*local);
+  for (const auto& [uid, number] : local_numbers)
+    inputs.local_addresses[uid] = scope.pods.first + number;
+  return inputs;
+}
+
+absl::Status PolicyEnforcer::Enforce(std::map<std::string, uint32_t> local_numbers) {
+  if (peers_ == nullptr) {
+    peers_ = std::make_unique<PeerInformers>(client_, loop_, [this] { ScheduleSync(); });
+  }
+  if (!policies_.synced() || !peers_->synced()) return absl::OkStatus();
+  const auto plan = [&](const PolicyScope& scope) {
+    return PlanPolicySets(InputsFor(scope, local_numbers), scope);
+  };
+  SKIFF_RETURN_IF_ERROR(Program(plan));
+  for (const auto& [key, pod] : peers_->pods.objects()) {
+    const auto local = local_numbers.find(pod->meta().uid());
+    if (local != local_numbers.end()) programmed_pods_.insert(*local);
   }
   return absl::OkStatus();
 }
 
-absl::Status PolicyEnforcer::Program(std::vector<PolicyElement> elements) {
+absl::Status PolicyEnforcer::BlockAllPods() {
+  return Program([](const PolicyScope&) { return std::vector<PolicyElement>(); });
+}
+
+absl::Status PolicyEnforcer::Program(
+    absl::FunctionRef<std::vector<PolicyElement>(const PolicyScope&)> plan) {
   programmed_pods_.clear();
   if (!enforcing_) {
     if (!std::ofstream(marker_path_)) {
@@ -278,7 +321,11 @@ absl::Status PolicyEnforcer::Program(std::vector<PolicyElement> elements) {
     }
     enforcing_ = table_lost_ = true;
   }
-  SKIFF_RETURN_IF_ERROR(table_.Apply(std::move(elements)));
+  // A failure in one family must not leave the other open.
+  absl::Status status;
+  for (PolicyTable& table : tables_)
+    status.Update(table.Apply(plan(PolicyScopeOf(table.layout()))));
+  SKIFF_RETURN_IF_ERROR(status);
   table_lost_ = false;
   return absl::OkStatus();
 }
@@ -287,7 +334,7 @@ absl::Status PolicyEnforcer::StopEnforcing() {
   peers_.reset();
   programmed_pods_.clear();
   if (!enforcing_) return absl::OkStatus();
-  SKIFF_RETURN_IF_ERROR(table_.Remove());
+  for (PolicyTable& table : tables_) SKIFF_RETURN_IF_ERROR(table.Remove());
   unlink(marker_path_.c_str());
   enforcing_ = table_lost_ = false;
   return absl::OkStatus();

@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/log.h"
 #include "client/add_ons_watch.h"
@@ -34,13 +35,13 @@ class PolicyEnforcer {
 
   // Calls `done` at most once, with OK when the pod may be connected: its rules are in force, or no
   // policy is known, or the API does not answer and the pod is blocked until it does.
-  void Admit(const std::string& pod_uid, uint32_t address, std::function<void(absl::Status)> done);
-  // Replaces the table, after somebody else has changed it.
+  void Admit(const std::string& pod_uid, uint32_t number, std::function<void(absl::Status)> done);
+  // Replaces the tables, after somebody else has changed one.
   void Rebuild();
 
  private:
   struct Admission {
-    uint32_t address = 0;
+    uint32_t number = 0;                     // In the node's pod subnets.
     std::function<void(absl::Status)> done;  // Null once it has been called.
     absl::Duration deadline;                 // On the monotonic clock.
     // The revision of the newest policy at some time after Admit; 0 if there was none.
@@ -57,9 +58,14 @@ class PolicyEnforcer {
   void Retry();
   absl::Status GiveUpWaiting(Admission* admission);
   absl::Status Sync();
-  absl::Status Enforce(std::map<std::string, uint32_t> local_addresses);
+  absl::Status Enforce(std::map<std::string, uint32_t> local_numbers);
   absl::Status StopEnforcing();
-  absl::Status Program(std::vector<PolicyElement> elements);
+  PolicyInputs InputsFor(const PolicyScope& scope,
+                         const std::map<std::string, uint32_t>& local_numbers) const;
+  // Programs each table with the elements that `plan` returns for its family.
+  absl::Status Program(absl::FunctionRef<std::vector<PolicyElement>(const PolicyScope&)> plan);
+  absl::Status BlockAllPods();
+  bool TablesExist() const;
   absl::Status Complete(Admission* admission, const absl::Status& status);
   bool HasPoliciesFor(const Admission& admission) const;
   bool disabled() const;
@@ -72,16 +78,16 @@ class PolicyEnforcer {
   const Logger logger_;
   // This file exists while the node has the table, so that a reboot does not open its pods.
   const std::string marker_path_;
-  PolicyTable table_;
+  std::vector<PolicyTable> tables_;  // One for each IP family.
   client::Informer policies_;
   client::AddOnsWatch add_ons_;
   std::unique_ptr<PeerInformers> peers_;
 
   std::map<std::string, ParsedPolicy> parsed_;
   std::map<std::string, Admission> admissions_;      // By pod UID.
-  std::map<std::string, uint32_t> programmed_pods_;  // Their addresses, by UID.
+  std::map<std::string, uint32_t> programmed_pods_;  // Their numbers, by UID.
   std::set<std::string> admitted_;  // The UIDs of pods that Admit or an earlier process has seen.
-  std::set<uint32_t> used_addresses_;
+  std::set<uint32_t> used_numbers_;
   uint64_t newest_listed_ = 0;  // A worker's cached list has no revision of its own.
   bool enforcing_ = false;
   bool table_lost_ = false;  // Until the policies are known again, all pods must be blocked.

@@ -20,14 +20,14 @@ using AppliedRule = std::pair<const ParsedRule*, Intervals>;
 
 // Where some ports begin or cease to be allowed, going up the address space.
 struct GrantEdge {
-  uint64_t address = 0;
+  PolicyKey address = 0;
   bool opens = false;
   const Intervals* ports = nullptr;
 };
 
 class PolicyPlanner {
  public:
-  PolicyPlanner(const PolicyInputs& inputs, const NodeLayout& node)
+  PolicyPlanner(const PolicyInputs& inputs, const PolicyScope& node)
       : node_(node), peers_(inputs, node) {
     for (const ParsedPolicy* policy : inputs.policies) {
       policies_[policy->name_space].push_back(policy);
@@ -36,7 +36,7 @@ class PolicyPlanner {
 
   std::vector<PolicyElement> Plan() && {
     for (const AddressedPod& local : peers_.pods()) {
-      if (!node_.pods.Contains(local.address)) continue;
+      if (local.address < node_.pods.first || local.address > node_.pods.last) continue;
       elements_.push_back({PolicySet::kHairpin, 0, 0, local.address});
       for (const PolicySet set : {PolicySet::kIngressGroups, PolicySet::kEgressGroups}) {
         const uint32_t group = GroupOf(local, set == PolicySet::kEgressGroups);
@@ -62,7 +62,8 @@ class PolicyPlanner {
     }
     if (!isolated) return kOpenGroup;
     // A group is numbered after its first pod.
-    const uint32_t number = (local.address - node_.pods.base) * 2 + (egress ? 1 : 0);
+    const uint32_t number =
+        static_cast<uint32_t>(local.address - node_.pods.first) * 2 + (egress ? 1 : 0);
     const auto [group, added] = groups_.try_emplace(std::move(applied), number);
     if (added) AddPeers(number, group->first, egress);
     if (added && egress) AddBuiltins(number, group->first);
@@ -74,7 +75,7 @@ class PolicyPlanner {
     const auto grant = [&](Interval addresses, const Intervals* ports) {
       if (ports->empty()) return;
       edges.push_back({addresses.first, true, ports});
-      edges.push_back({uint64_t{addresses.last} + 1, false, ports});
+      if (addresses.last != LowBits(128)) edges.push_back({addresses.last + 1, false, ports});
     };
     for (const auto& [rule, ports] : rules) {
       const Intervals& addresses = egress ? peers_.Destinations(*rule) : peers_.Sources(*rule);
@@ -94,7 +95,7 @@ class PolicyPlanner {
   void AddPeers(uint32_t group, const std::vector<AppliedRule>& rules, bool egress) {
     const std::vector<GrantEdge> edges = EdgesOf(rules, egress);
     std::map<const Intervals*, int> open;
-    uint64_t start = 0;
+    PolicyKey start = 0;
     uint32_t current = 0;  // The class from `start` on, or 0 if nothing is allowed there.
     for (size_t i = 0; i < edges.size(); ++i) {
       const GrantEdge& edge = edges[i];
@@ -106,12 +107,13 @@ class PolicyPlanner {
       const uint32_t next = ClassOf(MergeIntervals(std::move(ports)));
       if (next == current) continue;
       if (current != 0) {
-        AddBlocks(PolicySet::kPeers, group,
-                  {static_cast<uint32_t>(start), static_cast<uint32_t>(edge.address - 1)}, current);
+        AddBlocks(PolicySet::kPeers, group, {start, edge.address - 1}, current);
       }
       start = edge.address;
       current = next;
     }
+    // No edge follows the last IPv6 address.
+    if (current != 0) AddBlocks(PolicySet::kPeers, group, {start, LowBits(128)}, current);
   }
 
   void AddBuiltins(uint32_t group, const std::vector<AppliedRule>& rules) {
@@ -121,7 +123,7 @@ class PolicyPlanner {
       for (const uint32_t key : kDnsPortKeys) {
         if (IntervalsContain(dns, key)) allowed.insert(key);
       }
-      if (IntervalsContain(rule->blocks, node_.api_service_address()) &&
+      if (IntervalsContain(rule->blocks(node_.ipv6), node_.api_service_address()) &&
           (IntervalsContain(ports, kApiPortKey) ||
            IntervalsContain(ports, kUsualApiServerPortKey))) {
         allowed.insert(kApiPortKey);
@@ -152,7 +154,7 @@ class PolicyPlanner {
 
   const Intervals* Intern(const Intervals& ports) { return &*port_sets_.insert(ports).first; }
 
-  const NodeLayout& node_;
+  const PolicyScope& node_;
   PeerIndex peers_;
   std::map<std::string, std::vector<const ParsedPolicy*>> policies_;  // By namespace.
   std::map<std::vector<AppliedRule>, uint32_t> groups_;
@@ -164,7 +166,7 @@ class PolicyPlanner {
 
 }  // namespace
 
-std::vector<PolicyElement> PlanPolicySets(const PolicyInputs& inputs, const NodeLayout& node) {
+std::vector<PolicyElement> PlanPolicySets(const PolicyInputs& inputs, const PolicyScope& node) {
   return PolicyPlanner(inputs, node).Plan();
 }
 

@@ -34,13 +34,13 @@ struct PolicyElement {
   PolicySet set = PolicySet::kIngressGroups;
   int free_bits = 0;  // Of a block.
   uint32_t owner = 0;
-  uint32_t key = 0;
+  PolicyKey key = 0;
   uint32_t value = 0;
   auto operator<=>(const PolicyElement&) const = default;
 };
 
 // Returns the elements, sorted. The numbers of groups and classes are derived from their content,
 // so a small change of the inputs changes few elements.
-std::vector<PolicyElement> PlanPolicySets(const PolicyInputs& inputs, const NodeLayout& node);
+std::vector<PolicyElement> PlanPolicySets(const PolicyInputs& inputs, const PolicyScope& node);
 
 }  // namespace skiff::network

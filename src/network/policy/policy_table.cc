@@ -15,16 +15,22 @@ constexpr char kEgressGroupsMap[] = "egress_groups";
 constexpr char kSelfSet[] = "hairpin";
 constexpr char kBuiltinSet[] = "builtin";
 constexpr char kPortsChain[] = "ports";
-constexpr int kAddressBits = 32;
+constexpr uint8_t kNeighbourSolicitation = 135;
+constexpr uint8_t kNeighbourAdvertisement = 136;
 constexpr int kPortBits = 16;
 
 // Both are named after the prefix length of their blocks.
-std::string PeersMap(int free_bits) { return absl::StrCat("peers_", kAddressBits - free_bits); }
+std::string PeersMap(IpFamily family, int free_bits) {
+  return absl::StrCat("peers_", AddressBits(family) - free_bits);
+}
 std::string PortsSet(int free_bits) { return absl::StrCat("ports_", kPortBits - free_bits); }
 
-uint32_t BlockMask(int free_bits) { return Subnet{0, kAddressBits - free_bits}.mask(); }
+uint32_t PortBlockMask(int free_bits) { return static_cast<uint32_t>(~LowBits(free_bits)); }
+Ip AddressBlockMask(IpFamily family, int free_bits) { return {family, ~LowBits(free_bits)}; }
 
-std::pair<std::string, NftElement> EncodePolicyElement(const PolicyElement& element) {
+std::pair<std::string, NftElement> EncodePolicyElement(const PolicyElement& element,
+                                                       IpFamily family) {
+  const Ip address(family, element.key);
   const NftTuple value = NftTuple().Mark(element.value);
   const NftTuple port = NftTuple()
                             .Mark(element.owner)
@@ -32,14 +38,14 @@ std::pair<std::string, NftElement> EncodePolicyElement(const PolicyElement& elem
                             .Port(static_cast<uint16_t>(element.key));
   switch (element.set) {
     case PolicySet::kIngressGroups:
-      return {kIngressGroupsMap, {NftTuple().Address(element.key), value}};
+      return {kIngressGroupsMap, {NftTuple().Address(address), value}};
     case PolicySet::kEgressGroups:
-      return {kEgressGroupsMap, {NftTuple().Address(element.key), value}};
+      return {kEgressGroupsMap, {NftTuple().Address(address), value}};
     case PolicySet::kHairpin:
-      return {kSelfSet, {NftTuple().Address(element.key).Address(element.key)}};
+      return {kSelfSet, {NftTuple().Address(address).Address(address)}};
     case PolicySet::kPeers:
-      return {PeersMap(element.free_bits),
-              {NftTuple().Mark(element.owner).Address(element.key), value}};
+      return {PeersMap(family, element.free_bits),
+              {NftTuple().Mark(element.owner).Address(address), value}};
     case PolicySet::kPorts:
       return {PortsSet(element.free_bits), {port}};
     case PolicySet::kBuiltin:
@@ -54,8 +60,8 @@ void AddPolicySets(NftBatch* batch) {
   batch->AddSet({kEgressGroupsMap, {kAddress}, {kMark}});
   batch->AddSet({kSelfSet, {kAddress, kAddress}});
   batch->AddSet({kBuiltinSet, {kMark, kProtocol, kPort}});
-  for (int bits = 0; bits <= kAddressBits; bits += kBlockStride) {
-    batch->AddSet({PeersMap(bits), {kMark, kAddress}, {kMark}});
+  for (int bits = 0; bits <= AddressBits(batch->family()); bits += kBlockStride) {
+    batch->AddSet({PeersMap(batch->family(), bits), {kMark, kAddress}, {kMark}});
     if (bits <= kPortBits) batch->AddSet({PortsSet(bits), {kMark, kProtocol, kPort}});
   }
 }
@@ -63,48 +69,48 @@ void AddPolicySets(NftBatch* batch) {
 // The packet's mark holds first the group and then the class. The chains return what is allowed.
 void AddPortsChain(NftBatch* batch) {
   batch->AddChain(kPortsChain);
-  batch->AddRule(kPortsChain, NftRule().PacketMark(kAllPortsClass).Return());
+  batch->AddRule(kPortsChain, batch->Rule().PacketMark(kAllPortsClass).Return());
   for (int bits = 0; bits <= kPortBits; bits += kBlockStride) {
-    batch->AddRule(kPortsChain, NftRule()
+    batch->AddRule(kPortsChain, batch->Rule()
                                     .Load({NftField::kPacketMark, NftField::kProtocol})
-                                    .AppendMasked(NftField::kDestinationPort, BlockMask(bits))
+                                    .AppendMasked(NftField::kDestinationPort, PortBlockMask(bits))
                                     .InSet(PortsSet(bits))
                                     .Return());
   }
-  batch->AddRule(kPortsChain, NftRule().Drop());
+  batch->AddRule(kPortsChain, batch->Rule().Drop());
 }
 
 // Ends `chain` with the lookup of the local pod's group, and continues in the chain `next`.
 void AddGroupLookup(const std::string& chain, NftField local, const char* groups,
                     const std::string& next, NftBatch* batch) {
   batch->AddChain(next);
-  batch->AddRule(chain, NftRule().Load({local}).PacketMarkFrom(groups).Goto(next));
-  batch->AddRule(chain, NftRule().Drop());
-  batch->AddRule(next, NftRule().PacketMark(kOpenGroup).Return());
+  batch->AddRule(chain, batch->Rule().Load({local}).PacketMarkFrom(groups).Goto(next));
+  batch->AddRule(chain, batch->Rule().Drop());
+  batch->AddRule(next, batch->Rule().PacketMark(kOpenGroup).Return());
 }
 
 void AddPeerLookups(const std::string& chain, NftField peer, NftBatch* batch) {
-  for (int bits = 0; bits <= kAddressBits; bits += kBlockStride) {
-    batch->AddRule(chain, NftRule()
+  for (int bits = 0; bits <= AddressBits(batch->family()); bits += kBlockStride) {
+    batch->AddRule(chain, batch->Rule()
                               .Load({NftField::kPacketMark})
-                              .AppendMasked(peer, BlockMask(bits))
-                              .PacketMarkFrom(PeersMap(bits))
+                              .AppendMasked(peer, AddressBlockMask(batch->family(), bits))
+                              .PacketMarkFrom(PeersMap(batch->family(), bits))
                               .Goto(kPortsChain));
   }
-  batch->AddRule(chain, NftRule().Drop());
+  batch->AddRule(chain, batch->Rule().Drop());
 }
 
 void AddIngressChains(const NodeLayout& node, NftBatch* batch) {
   batch->AddChain("ingress");
   // The node is always admitted, for its probes. What comes through an entry port at the router
   // address is not the node's: it is a client of a published port.
-  for (const uint32_t own : {node.host_address(), node.underlay}) {
-    if (own == 0) continue;
+  for (const Ip& own : {node.host_address(), node.machine_address()}) {
+    if (own.IsUnspecified()) continue;
     batch->AddRule("ingress",
-                   NftRule()
+                   batch->Rule()
                        .InputInterface(kUplinkName)
-                       .Address(NftField::kSourceAddress, {own, 32})
-                       .Address(NftField::kOriginalAddress, {node.router(), 32}, NftMatch::kIsNot)
+                       .Address(NftField::kSourceAddress, own)
+                       .Address(NftField::kOriginalAddress, node.router(), NftMatch::kIsNot)
                        .Return());
   }
   AddGroupLookup("ingress", NftField::kDestinationAddress, kIngressGroupsMap, "ingress_peers",
@@ -117,8 +123,8 @@ void AddEgressChains(const NodeLayout& node, NftBatch* batch) {
   batch->AddChain("egress");
   AddGroupLookup("egress", kSourceAddress, kEgressGroupsMap, "egress_peers", batch);
   // On a worker, the Service `kubernetes` leads to another machine.
-  batch->AddRule("egress_peers", NftRule()
-                                     .Address(kOriginalAddress, {node.api_service_address(), 32})
+  batch->AddRule("egress_peers", batch->Rule()
+                                     .Address(kOriginalAddress, node.api_service_address())
                                      .Load({kPacketMark, kProtocol, kOriginalPort})
                                      .InSet(kBuiltinSet)
                                      .Return());
@@ -126,13 +132,19 @@ void AddEgressChains(const NodeLayout& node, NftBatch* batch) {
 
   // Cluster DNS, and on a server the API, listen at the router address.
   batch->AddBaseChain("input", "filter", NftHook::kInput, 0);
-  batch->AddRule("input", NftRule().EstablishedConnection().Accept());
-  batch->AddRule("input", NftRule().InputInterface(kAnyPodLink, NftMatch::kIsNot).Accept());
+  batch->AddRule("input", batch->Rule().EstablishedConnection().Accept());
+  batch->AddRule("input", batch->Rule().InputInterface(kAnyPodLink, NftMatch::kIsNot).Accept());
+  // A link-local source has no group, so neighbour discovery is all that passes from one.
+  if (node.is_v6()) {
+    batch->AddRule(
+        "input",
+        batch->Rule().Icmpv6Type(kNeighbourSolicitation, kNeighbourAdvertisement).Accept());
+  }
   AddGroupLookup("input", kSourceAddress, kEgressGroupsMap, "egress_builtin", batch);
   batch->AddRule(
       "egress_builtin",
-      NftRule().Load({kPacketMark, kProtocol, kDestinationPort}).InSet(kBuiltinSet).Return());
-  batch->AddRule("egress_builtin", NftRule().Drop());
+      batch->Rule().Load({kPacketMark, kProtocol, kDestinationPort}).InSet(kBuiltinSet).Return());
+  batch->AddRule("egress_builtin", batch->Rule().Drop());
 }
 
 // The forward hook sees a Service's endpoint as the destination, and the client before SNAT.
@@ -144,22 +156,22 @@ void ResetPolicyTable(const NodeLayout& node, NftBatch* batch) {
   AddEgressChains(node, batch);
   const std::string chain = "forward";
   batch->AddBaseChain(chain, "filter", NftHook::kForward, 0);
-  batch->AddRule(chain, NftRule().EstablishedConnection().Accept());
-  batch->AddRule(chain, NftRule()
+  batch->AddRule(chain, batch->Rule().EstablishedConnection().Accept());
+  batch->AddRule(chain, batch->Rule()
                             .InputInterface(kAnyPodLink)
                             .Load({NftField::kSourceAddress, NftField::kDestinationAddress})
                             .InSet(kSelfSet)
                             .Accept());
-  batch->AddRule(chain, NftRule().InputInterface(kAnyPodLink).Jump("egress"));
-  batch->AddRule(chain, NftRule().OutputInterface(kAnyPodLink).Jump("ingress"));
+  batch->AddRule(chain, batch->Rule().InputInterface(kAnyPodLink).Jump("egress"));
+  batch->AddRule(chain, batch->Rule().OutputInterface(kAnyPodLink).Jump("ingress"));
   // The overlay routes its outer packets on the host by the mark of the inner ones.
-  batch->AddRule(chain, NftRule().ClearPacketMark());
+  batch->AddRule(chain, batch->Rule().ClearPacketMark());
 }
 
 }  // namespace
 
 absl::Status PolicyTable::Apply(std::vector<PolicyElement> elements) {
-  NftBatch batch(kPolicyTable);
+  NftBatch batch(kPolicyTable, node_->family());
   if (!programmed_) {
     ResetPolicyTable(*node_, &batch);
     programmed_.emplace();
@@ -168,13 +180,13 @@ absl::Status PolicyTable::Apply(std::vector<PolicyElement> elements) {
   std::set_difference(programmed_->begin(), programmed_->end(), elements.begin(), elements.end(),
                       std::back_inserter(changed));
   for (const PolicyElement& gone : std::exchange(changed, {})) {
-    auto [set, element] = EncodePolicyElement(gone);
+    auto [set, element] = EncodePolicyElement(gone, node_->family());
     batch.DeleteElement(set, std::move(element.key));
   }
   std::set_difference(elements.begin(), elements.end(), programmed_->begin(), programmed_->end(),
                       std::back_inserter(changed));
   for (const PolicyElement& added : changed) {
-    auto [set, element] = EncodePolicyElement(added);
+    auto [set, element] = EncodePolicyElement(added, node_->family());
     batch.AddElement(set, std::move(element));
   }
   programmed_ = std::move(elements);
@@ -184,18 +196,20 @@ absl::Status PolicyTable::Apply(std::vector<PolicyElement> elements) {
 }
 
 bool PolicyTable::Exists() const {
-  return NftChainMentions(socket_, {"ip", kPolicyTable, "forward"}, "ingress").value_or(false);
+  const NftChainName chain{node_->is_v6() ? "ip6" : "ip", kPolicyTable, "forward"};
+  return NftChainMentions(socket_, chain, "ingress").value_or(false);
 }
 
-absl::Status PolicyTable::Block(uint32_t address) {
+absl::Status PolicyTable::Block(uint32_t number) {
+  const PolicyKey address = PolicyScopeOf(*node_).pods.first + number;
   for (const PolicySet set : {PolicySet::kIngressGroups, PolicySet::kEgressGroups}) {
     if (programmed_ && std::erase_if(*programmed_, [&](const PolicyElement& element) {
                          return element.set == set && element.key == address;
                        }) == 0) {
       continue;
     }
-    auto [map, element] = EncodePolicyElement({set, 0, 0, address});
-    NftBatch batch(kPolicyTable);
+    auto [map, element] = EncodePolicyElement({set, 0, 0, address}, node_->family());
+    NftBatch batch(kPolicyTable, node_->family());
     batch.DeleteElement(map, std::move(element.key));
     if (absl::Status status = IgnoreMissing(batch.Commit(socket_)); !status.ok()) {
       Invalidate();
@@ -207,7 +221,7 @@ absl::Status PolicyTable::Block(uint32_t address) {
 
 absl::Status PolicyTable::Remove() {
   Invalidate();
-  NftBatch batch(kPolicyTable);
+  NftBatch batch(kPolicyTable, node_->family());
   batch.DeleteTable();
   return batch.Commit(socket_);
 }
