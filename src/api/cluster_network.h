@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -21,8 +22,10 @@ struct NetworkSettings {
   std::string cluster_domain;
 };
 
+// Each of the two ranges is one CIDR, or an IPv4 and an IPv6 CIDR with a comma between. Both have
+// the same families in the same order, and the first family is the primary one.
 struct ClusterNetwork {
-  std::string cluster_cidr;  // Empty: the nodes choose the pod range.
+  std::string cluster_cidr;  // Empty: the cluster is IPv4 only and the nodes choose the pod range.
   std::string service_cidr = "10.96.0.0/16";
   int32_t first_node_port = 30000;
   int32_t last_node_port = 32767;
@@ -31,16 +34,30 @@ struct ClusterNetwork {
   AddOns add_ons;
 
   // Returns a copy with the given settings, in canonical form. kInvalidArgument names the option
-  // that is malformed, or the two ranges that overlap.
+  // that is malformed, or the two ranges that overlap or differ in their families. A range that
+  // is not given takes the families of the one that is, with a default CIDR for a new family.
   absl::StatusOr<ClusterNetwork> With(const NetworkSettings& settings) const;
 
   // The stored form is JSON, and the empty string for the defaults.
   std::string Encode() const;
   static absl::StatusOr<ClusterNetwork> Decode(absl::string_view text);
 
+  bool HasIpv4() const;
+  bool HasIpv6() const;
+  bool IsDualStack() const { return HasIpv4() && HasIpv6(); }
+  bool IsIpv6Primary() const;
+  std::vector<std::string> Families() const;      // "IPv4" and "IPv6", the primary family first.
+  std::vector<std::string> PodCidrs() const;      // The primary family first. It may be empty.
+  std::vector<std::string> ServiceCidrs() const;  // The primary family first.
+  // The range of one family, or the empty string.
+  std::string PodCidrV4() const;
+  std::string PodCidrV6() const;
+  std::string ServiceCidrV4() const;
+  std::string ServiceCidrV6() const;
+
   std::string NodePortRange() const;  // "30000-32767"
-  std::string ApiServiceIp() const;   // The first address of the Service range.
-  std::string DnsServiceIp() const;   // The tenth address of the Service range.
+  std::string ApiServiceIp() const;   // The first address of the primary Service range.
+  std::string DnsServiceIp() const;   // The tenth address of the primary Service range.
   std::string ApiServiceName() const { return "kubernetes.default.svc." + domain; }
   std::string TokenIssuer() const { return "https://" + ApiServiceName(); }
 

@@ -112,7 +112,7 @@ MessagePtr KubernetesEndpoints(const std::string& ip) {
 MessagePtr KubernetesSlice(const std::string& ip) {
   auto out = NamedKubernetes<discoveryv1::EndpointSlice>();
   (*out->mutable_metadata()->mutable_labels())["kubernetes.io/service-name"] = "kubernetes";
-  out->set_address_type("IPv4");
+  out->set_address_type(ip.find(':') == std::string::npos ? "IPv4" : "IPv6");
   discoveryv1::Endpoint* endpoint = out->add_endpoints();
   endpoint->add_addresses(ip);
   endpoint->mutable_conditions()->set_ready(true);
@@ -138,7 +138,7 @@ MessagePtr DnsService(const std::string& ip) {
 MessagePtr ServiceNetwork(const ClusterNetwork& network) {
   auto out = std::make_unique<networkingv1::ServiceCIDR>();
   out->mutable_metadata()->set_name("kubernetes");
-  out->mutable_spec()->add_cidrs(network.service_cidr);
+  for (const std::string& range : network.ServiceCidrs()) out->mutable_spec()->add_cidrs(range);
   if (std::string settings = network.Encode(); !settings.empty()) {
     (*out->mutable_metadata()->mutable_annotations())[kNetworkAnnotation] = std::move(settings);
   }

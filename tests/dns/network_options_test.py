@@ -154,8 +154,8 @@ class NetworkOptionsTest(unittest.TestCase):
 
     def test_invalid_values_are_refused(self):
         for option, value, message in [
-                ("--service-cidr", "fd00::/108", "is not one IPv4 range"),
-                ("--service-cidr", "10.0.0.0", "is not one IPv4 range"),
+                ("--service-cidr", "10.1.0.0/16,10.2.0.0/16", "has two ranges of one family"),
+                ("--service-cidr", "10.0.0.0", "is not a range such as"),
                 ("--service-cidr", "10.0.0.1/16", "write 10.0.0.0/16"),
                 ("--service-cidr", "10.0.0.0/29", "prefix length from 8 to 28"),
                 ("--service-cidr", "127.1.0.0/16", "reserved range 127.0.0.0/8"),

@@ -263,6 +263,10 @@ void CheckServiceUpdate(const corev1::Service& now, const corev1::Service& old, 
     errors->Forbidden(Path("spec.healthCheckNodePort"), kImmutable);
   }
   if (IsExternalName(now) || IsExternalName(old)) return;
+  if (before.cluster_ips_size() == 2 && after.cluster_ips_size() == 2 &&
+      before.cluster_ips(1) != after.cluster_ips(1)) {
+    errors->Invalid(Path("spec.clusterIPs")[1], after.cluster_ips(), "may not change once set");
+  }
   const std::string ip = ClusterIp(before);
   const Path ips = Path("spec.clusterIPs")[0];
   if (ip.empty() || ip == ClusterIp(after)) return;

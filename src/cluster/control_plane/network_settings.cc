@@ -58,6 +58,13 @@ absl::StatusOr<std::optional<api::ClusterNetwork>> JoinedNetwork(const ClusterOp
 absl::StatusOr<api::ClusterNetwork> KeepNetwork(const api::ClusterNetwork& stored,
                                                 const api::NetworkSettings& settings) {
   SKIFF_ASSIGN_OR_RETURN(api::ClusterNetwork wanted, stored.With(settings));
+  if (wanted.Families() != stored.Families()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "options cluster_cidr and service_cidr: the cluster was created with the IP families ",
+        absl::StrJoin(stored.Families(), ","), " and cannot change to ",
+        absl::StrJoin(wanted.Families(), ","),
+        "; leave the options out, or create a new cluster in another data directory"));
+  }
   const std::array<std::string, 3> rows[] = {
       {"cluster_cidr", stored.cluster_cidr, wanted.cluster_cidr},
       {"service_cidr", stored.service_cidr, wanted.service_cidr},
@@ -81,7 +88,13 @@ absl::StatusOr<api::ClusterNetwork> WithAddOnOptions(api::ClusterNetwork network
   network.add_ons.ingress_exclusive_hosts = options.ingress_exclusive_hosts;
   SKIFF_RETURN_IF_ERROR(network.add_ons.SetIngressTrustedProxies(options.ingress_trusted_proxies));
   const std::optional<api::AddressPool>& pool = network.add_ons.load_balancer_pool;
-  for (const std::string& text : {network.cluster_cidr, network.service_cidr}) {
+  if (pool && !network.HasIpv4()) {
+    return absl::InvalidArgumentError(
+        "option load_balancer_pool: the pool is IPv4 and the cluster is IPv6 only; leave the "
+        "option "
+        "out to serve LoadBalancer Services on the nodes' addresses");
+  }
+  for (const std::string& text : {network.PodCidrV4(), network.ServiceCidrV4()}) {
     const absl::StatusOr<Subnet> range = Subnet::Parse(text);
     if (pool && range.ok() && (pool->Contains(range->base) || range->Contains(pool->first))) {
       return absl::InvalidArgumentError(absl::StrCat(
