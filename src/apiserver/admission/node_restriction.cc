@@ -1,8 +1,11 @@
 #include "apiserver/admission/node_restriction.h"
 
+#include <set>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "api/errors.h"
+#include "api/validation/addresses.h"
 #include "apiserver/admission/run_output_check.h"
 #include "apiserver/auth/node_identity.h"
 #include "google/protobuf/util/message_differencer.h"
@@ -99,15 +102,31 @@ class NodeWriteCheck {
     if (!AreEqualLists(old.metadata().owner_references(), now->metadata().owner_references())) {
       return "is not allowed to modify ownerReferences";
     }
-    const std::string address = InternalIpOf(*now);
-    return address.empty() || address == InternalIpOf(old) ? "" : OfNewAddress(address);
+    const std::set<std::string> had = RoutableInternalIps(old);
+    for (const std::string& address : RoutableInternalIps(*now)) {
+      std::string why = had.contains(address) ? "" : OfNewAddress(address);
+      if (!why.empty()) return why;
+    }
+    return "";
+  }
+
+  // A dual-stack Node has one in each family. They are returned in canonical form.
+  static std::set<std::string> RoutableInternalIps(const corev1::Node& node) {
+    std::set<std::string> out;
+    for (const corev1::NodeAddress& address : node.status().addresses()) {
+      const auto ip = api::IpAddress::ParseLoosely(address.address());
+      if (address.type() != "InternalIP" || !ip) continue;
+      std::string text = ip->ToString();
+      if (!text.starts_with("127.") && text != "::1") out.insert(std::move(text));
+    }
+    return out;
   }
 
   std::string OfNewAddress(const std::string& address) const {
     std::string why;
     request_.list(api::ResourceOf<corev1::Node>(), "", [&](const api::ObjectPtr& other) {
       if (other->meta().name() == node_.name) return;
-      if (InternalIpOf(other->As<corev1::Node>()) != address) return;
+      if (!RoutableInternalIps(other->As<corev1::Node>()).contains(address)) return;
       why = absl::StrCat("is not allowed to take the address ", address, " of node \"",
                          other->meta().name(), "\"");
     });

@@ -46,7 +46,8 @@ bool IsSuperseded(const NodeIdentity& identity, const store::Snapshot& state) {
 
 std::string InternalIpOf(const corev1::Node& node) {
   for (const corev1::NodeAddress& address : node.status().addresses()) {
-    if (address.type() == "InternalIP" && !absl::StartsWith(address.address(), "127.")) {
+    if (address.type() == "InternalIP" && !absl::StartsWith(address.address(), "127.") &&
+        address.address() != "::1") {
       return address.address();
     }
   }

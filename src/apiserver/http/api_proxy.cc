@@ -20,6 +20,7 @@
 #include "apiserver/http/proxy_session.h"
 #include "base/status.h"
 #include "client/node_reports.h"
+#include "client/remote/worker_protocol.h"
 
 namespace skiff::apiserver::http {
 namespace {
@@ -75,7 +76,7 @@ absl::StatusOr<ProxyPlace> PlaceIn(const corev1::Pod& pod, uint16_t port, bool t
                    std::move(started));
   };
   if (tls) out.tls = AnyCertificate();
-  out.route.host = absl::StrCat(ip, ":", port);
+  out.route.host = client::JoinHostPort(ip, port);
   return out;
 }
 

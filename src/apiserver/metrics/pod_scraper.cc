@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "client/remote/worker_protocol.h"
 #include "http/parser.h"
 
 namespace skiff::apiserver {
@@ -45,7 +46,8 @@ absl::StatusOr<ScrapeRequest> ScrapeRequestFor(const corev1::Pod& pod) {
   }
   return ScrapeRequest{
       static_cast<uint16_t>(port),
-      absl::StrCat("GET ", path, " HTTP/1.1\r\nHost: ", pod.status().pod_ip(), ":", port,
+      absl::StrCat("GET ", path, " HTTP/1.1\r\nHost: ",
+                   client::JoinHostPort(pod.status().pod_ip(), static_cast<int>(port)),
                    "\r\nAccept: text/plain;version=0.0.4\r\nConnection: close\r\n\r\n")};
 }
 

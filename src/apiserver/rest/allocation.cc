@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "apiserver/rest/server.h"
 #include "apiserver/rest/service_network.h"
@@ -40,11 +41,10 @@ void ForEachService(const store::Snapshot& snapshot,
 
 }  // namespace
 
-absl::StatusOr<std::string> Server::AllocateClusterIp(const store::Snapshot& snapshot) {
+absl::StatusOr<std::string> Server::AllocateClusterIp(const store::Snapshot& snapshot, bool ipv6) {
   std::set<std::string> taken;
   ForEachService(snapshot, [&](const corev1::ServiceSpec& spec) {
-    const auto address = api::IpAddress::ParseLoosely(spec.cluster_ip());
-    if (address) taken.insert(address->ToString());
+    for (std::string& ip : ClusterIpsOf(spec)) taken.insert(std::move(ip));
   });
   MutexLock lock(&mutex_);
   std::set<std::string> unwritten;
@@ -52,13 +52,15 @@ absl::StatusOr<std::string> Server::AllocateClusterIp(const store::Snapshot& sna
     if (taken.insert(ip).second) unwritten.insert(ip);
   }
   for (const api::IpNetwork& network : ServiceNetworks(snapshot, network_.service_cidr)) {
+    if (network.address.is_v4 == ipv6) continue;
     std::string ip = DrawAddress(snapshot, network, taken, &rng_);
     if (ip.empty()) continue;
     Remember(ip, &recent_ips_);
     return ip;
   }
   const auto reused = ReuseOldest(&recent_ips_, [&](const std::string& ip) {
-    return unwritten.contains(ip) && !IsReserved(snapshot, ip) &&
+    return absl::StrContains(ip, ':') == ipv6 && unwritten.contains(ip) &&
+           !IsReserved(snapshot, ip) &&
            IsServiceAddress(snapshot, network_.service_cidr, *api::IpAddress::ParseLoosely(ip));
   });
   if (reused) return *reused;

@@ -7,6 +7,7 @@
 #include "api/system_objects.h"
 #include "apiserver/rest/server.h"
 #include "apiserver/rest/service_network.h"
+#include "apiserver/rest/strategy.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 #include "k8s.io/kube_aggregator/pkg/apis/apiregistration/v1/generated.pb.h"
 
@@ -27,7 +28,7 @@ void AvoidTakenDnsAddress(const store::Snapshot& snapshot, corev1::Service* dns)
   bool taken = IsReserved(snapshot, ip);
   snapshot.Scan(store::Prefix(api::ResourceOf<corev1::Service>()), "",
                 [&](absl::string_view, const api::ObjectPtr& other) {
-                  taken = taken || other->As<corev1::Service>().spec().cluster_ip() == ip;
+                  taken = taken || ClaimsOf(other->As<corev1::Service>()).contains(ip);
                   return !taken;
                 });
   if (taken) dns->mutable_spec()->clear_cluster_ip();

@@ -32,6 +32,7 @@ class RepeatedDraws {
       return suffixes_.Next([&] { return make(length); });
     };
     env->allocate_cluster_ip = ips_.OverFree(snapshot, std::move(env->allocate_cluster_ip));
+    env->allocate_cluster_ipv6 = ipv6s_.OverFree(snapshot, std::move(env->allocate_cluster_ipv6));
     env->allocate_node_port = ports_.OverFree(snapshot, std::move(env->allocate_node_port));
     env->once = [this](const std::string& key, absl::FunctionRef<std::string()> make) {
       const auto [at, added] = texts_.try_emplace(key);
@@ -82,6 +83,7 @@ class RepeatedDraws {
   Row<std::string> uids_;
   Row<std::string> suffixes_;
   Row<absl::StatusOr<std::string>> ips_;
+  Row<absl::StatusOr<std::string>> ipv6s_;
   Row<absl::StatusOr<int32_t>> ports_;
   std::map<std::string, std::string> texts_;
 };

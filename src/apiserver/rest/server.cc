@@ -199,7 +199,8 @@ Env Server::MakeEnv() {
     MutexLock lock(&mutex_);
     return rng_.NameSuffix(length);
   };
-  env.allocate_cluster_ip = [this] { return AllocateClusterIp(*store_->snapshot()); };
+  env.allocate_cluster_ip = [this] { return AllocateClusterIp(*store_->snapshot(), false); };
+  env.allocate_cluster_ipv6 = [this] { return AllocateClusterIp(*store_->snapshot(), true); };
   env.allocate_node_port = [this] { return AllocateNodePort(*store_->snapshot()); };
   return env;
 }

@@ -304,7 +304,7 @@ class Server final : public client::Client {
   api::ObjectPtr Served(const api::ResourceInfo& resource, const api::ObjectPtr& object,
                         Conversions* conversions = nullptr) const;
   std::shared_ptr<const store::Snapshot> StateFor(Hooked* hooked) const;
-  absl::StatusOr<std::string> AllocateClusterIp(const store::Snapshot& snapshot);
+  absl::StatusOr<std::string> AllocateClusterIp(const store::Snapshot& snapshot, bool ipv6);
   absl::StatusOr<int32_t> AllocateNodePort(const store::Snapshot& snapshot);
   void Try(const std::shared_ptr<Attempt>& attempt);
   void TryConnect(const std::shared_ptr<Connecting>& connecting);

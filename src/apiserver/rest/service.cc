@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "absl/strings/match.h"
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/errors.h"
@@ -10,6 +10,7 @@
 #include "api/service_port.h"
 #include "api/validation/addresses.h"
 #include "api/validation/field_errors.h"
+#include "apiserver/rest/service_families.h"
 #include "apiserver/rest/service_network.h"
 #include "apiserver/rest/strategy.h"
 #include "base/status.h"
@@ -77,76 +78,19 @@ absl::Status AssignClusterIp(const Env& env, const std::string& name, corev1::Se
         {{api::FieldError::Kind::kInvalid, "spec.clusterIPs", api::JsonOf(spec->cluster_ips()),
           "must be empty when `clusterIP` is not specified"}});
   }
-  if (spec->cluster_ip().empty()) {
-    SKIFF_ASSIGN_OR_RETURN(const std::string ip, env.allocate_cluster_ip());
-    spec->set_cluster_ip(ip);
+  if (spec->cluster_ips().empty() && !spec->cluster_ip().empty()) {
+    spec->add_cluster_ips(spec->cluster_ip());
   }
-  if (spec->cluster_ips().empty()) spec->add_cluster_ips(spec->cluster_ip());
+  if (spec->cluster_ip() == "None") return absl::OkStatus();
+  for (int i = spec->cluster_ips_size(); i < std::min(spec->ip_families_size(), 2); ++i) {
+    // Validation rejects an unknown family afterwards.
+    const bool ipv6 = spec->ip_families(i) == "IPv6" || !env.network->HasIpv4();
+    SKIFF_ASSIGN_OR_RETURN(const std::string ip,
+                           ipv6 ? env.allocate_cluster_ipv6() : env.allocate_cluster_ip());
+    spec->add_cluster_ips(ip);
+    if (i == 0) spec->set_cluster_ip(ip);
+  }
   return absl::OkStatus();
-}
-
-bool IsV6(absl::string_view ip) { return absl::StrContains(ip, ':'); }
-
-// Which families of addresses the service speaks of. The cluster gives out IPv4 alone; a service
-// without an address or pods of its own may name others. `old`: null for a new one.
-absl::Status SettleFamilies(const corev1::ServiceSpec* old, const std::string& name,
-                            corev1::ServiceSpec* spec) {
-  if (spec->type() == "ExternalName") return absl::OkStatus();
-  const bool is_free = spec->cluster_ip() == "None" && spec->selector().empty();
-  if (!spec->has_ip_family_policy()) {
-    const bool had = old != nullptr && old->has_ip_family_policy();
-    spec->set_ip_family_policy(had       ? old->ip_family_policy()
-                               : is_free ? "RequireDualStack"
-                                         : "SingleStack");
-  }
-  if (spec->ip_families().empty()) spec->add_ip_families("IPv4");
-  const std::string& policy = spec->ip_family_policy();
-  if (spec->cluster_ips_size() == 2 && IsV6(spec->cluster_ips(0)) == IsV6(spec->cluster_ips(1))) {
-    return api::Invalid(
-        api::ResourceOf<corev1::Service>(), name,
-        {{api::FieldError::Kind::kInvalid, "spec.clusterIPs", api::JsonOf(spec->cluster_ips()),
-          "may specify no more than one IP for each IP family"}});
-  }
-  if (is_free) {
-    if (spec->ip_families_size() == 1 && policy != "SingleStack") {
-      spec->add_ip_families(spec->ip_families(0) == "IPv4" ? "IPv6" : "IPv4");
-    }
-    return absl::OkStatus();
-  }
-  using Kind = api::FieldError::Kind;
-  std::vector<api::FieldError> errors;
-  const auto refuse_policy = [&](absl::string_view why) {
-    errors.push_back(
-        {Kind::kInvalid, "spec.ipFamilyPolicy", api::JsonString(policy), std::string(why)});
-  };
-  if (policy == "RequireDualStack") {
-    refuse_policy("this cluster is not configured for dual-stack services");
-  } else if (policy == "SingleStack" && spec->cluster_ips_size() == 2) {
-    refuse_policy(
-        "must be 'RequireDualStack' or 'PreferDualStack' when multiple cluster IPs are specified");
-  } else if (policy == "SingleStack" && spec->ip_families_size() == 2) {
-    refuse_policy(
-        "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified");
-  }
-  for (int i = 0; i < spec->cluster_ips_size(); ++i) {
-    if (!IsV6(spec->cluster_ips(i)) || i < spec->ip_families_size()) continue;
-    errors.push_back({Kind::kInvalid, absl::StrCat("spec.clusterIPs[", i, "]"),
-                      api::JsonString(spec->cluster_ips(i)),
-                      "IPv6 is not configured on this cluster"});
-  }
-  for (int i = 0; i < spec->ip_families_size(); ++i) {
-    if (spec->ip_families(i) != "IPv6") continue;
-    errors.push_back({Kind::kInvalid, absl::StrCat("spec.ipFamilies[", i, "]"), "\"IPv6\"",
-                      "not configured on this cluster"});
-  }
-  return errors.empty() ? absl::OkStatus()
-                        : api::Invalid(api::ResourceOf<corev1::Service>(), name, errors);
-}
-
-// As all write it; empty if it has none, or none that validation will let pass.
-std::string AddressOf(const corev1::ServiceSpec& spec) {
-  const auto address = api::IpAddress::ParseLoosely(spec.cluster_ip());
-  return address ? address->ToString() : "";
 }
 
 api::FieldError AddressError(const std::string& ip, absl::string_view why) {
@@ -172,10 +116,11 @@ api::FieldError PortError(const std::string& field, int32_t port, absl::string_v
   return {api::FieldError::Kind::kInvalid, field, absl::StrCat(port), std::string(why)};
 }
 
-// What is claimed that `other` has already; no address: "".
-void AddClashes(const std::string& address, const NodePorts& ports,
+// What is claimed that `other` has already.
+void AddClashes(const std::vector<std::string>& addresses, const NodePorts& ports,
                 const corev1::ServiceSpec& other, std::vector<api::FieldError>* errors) {
-  if (!address.empty() && address == AddressOf(other)) {
+  for (const std::string& address : ClusterIpsOf(other)) {
+    if (!absl::c_linear_search(addresses, address)) continue;
     errors->push_back(AddressError(address, "provided IP is already allocated"));
   }
   const NodePorts taken = NodePortsOf(other);
@@ -258,6 +203,8 @@ void DropAddresses(const corev1::ServiceSpec& old, corev1::ServiceSpec* spec) {
 void KeepAddresses(const corev1::ServiceSpec& old, corev1::ServiceSpec* spec) {
   if (spec->cluster_ip().empty()) {  // A client that leaves it out means the one it has.
     spec->set_cluster_ip(old.cluster_ip());
+    if (spec->cluster_ips_size() < 2) *spec->mutable_cluster_ips() = old.cluster_ips();
+  } else if (spec->cluster_ip() == old.cluster_ip() && spec->cluster_ips().empty()) {
     *spec->mutable_cluster_ips() = old.cluster_ips();
   } else if (spec->cluster_ip() != old.cluster_ip() && spec->cluster_ips_size() > 0 &&
              spec->cluster_ips(0) == old.cluster_ip()) {
@@ -278,14 +225,16 @@ absl::Status CheckServiceClaims(const Env& env, const corev1::Service& service,
     return std::any_of(old_ports.begin(), old_ports.end(),
                        [&](const auto& old) { return old.second == one.second; });
   });
-  const std::string address = AddressOf(spec) == AddressOf(had) ? "" : AddressOf(spec);
-  const bool is_new = !address.empty();
-  if (is_new && !IsServiceAddress(*env.snapshot, env.network->service_cidr,
-                                  *api::IpAddress::ParseLoosely(address))) {
-    errors.push_back(
-        AddressError(address, "the provided network does not match the current range"));
-  } else if (is_new && IsReserved(*env.snapshot, address)) {
-    errors.push_back(AddressError(address, "provided IP is already allocated"));
+  std::vector<std::string> addresses = ClusterIpsOf(spec);
+  for (const std::string& kept : ClusterIpsOf(had)) std::erase(addresses, kept);
+  for (const std::string& address : addresses) {
+    if (!IsServiceAddress(*env.snapshot, env.network->service_cidr,
+                          *api::IpAddress::ParseLoosely(address))) {
+      errors.push_back(
+          AddressError(address, "the provided network does not match the current range"));
+    } else if (IsReserved(*env.snapshot, address)) {
+      errors.push_back(AddressError(address, "provided IP is already allocated"));
+    }
   }
   for (const auto& [field, port] : ports) {
     if (port < env.network->first_node_port || port > env.network->last_node_port) {
@@ -295,11 +244,11 @@ absl::Status CheckServiceClaims(const Env& env, const corev1::Service& service,
                                      env.network->NodePortRange()));
     }
   }
-  if (!is_new && ports.empty()) return absl::OkStatus();
+  if (addresses.empty() && ports.empty()) return absl::OkStatus();
   env.snapshot->Scan(store::Prefix(api::ResourceOf<corev1::Service>()), "",
                      [&](absl::string_view, const api::ObjectPtr& other) {
                        if (other->meta().uid() != service.metadata().uid()) {
-                         AddClashes(address, ports, other->As<corev1::Service>().spec(), &errors);
+                         AddClashes(addresses, ports, other->As<corev1::Service>().spec(), &errors);
                        }
                        return true;
                      });
@@ -309,7 +258,7 @@ absl::Status CheckServiceClaims(const Env& env, const corev1::Service& service,
 
 std::set<std::string> ClaimsOf(const corev1::Service& service) {
   std::set<std::string> claims;
-  if (const std::string ip = AddressOf(service.spec()); !ip.empty()) claims.insert(ip);
+  for (const std::string& ip : ClusterIpsOf(service.spec())) claims.insert(ip);
   for (const auto& [field, port] : NodePortsOf(service.spec())) claims.insert(absl::StrCat(port));
   return claims;
 }
@@ -319,8 +268,8 @@ absl::Status FinishServiceCreate(const Env& env, corev1::Service* service) {
   if (service->spec().type() == "ExternalName") {
     service->mutable_spec()->clear_internal_traffic_policy();
   }
-  SKIFF_RETURN_IF_ERROR(
-      SettleFamilies(nullptr, service->metadata().name(), service->mutable_spec()));
+  SKIFF_RETURN_IF_ERROR(SettleServiceFamilies(*env.network, nullptr, service->metadata().name(),
+                                              service->mutable_spec()));
   SKIFF_RETURN_IF_ERROR(CheckServiceClaims(env, *service, {}));
   SKIFF_RETURN_IF_ERROR(AssignClusterIp(env, service->metadata().name(), service->mutable_spec()));
   return AssignNodePorts(env, /*is_new=*/true, service->mutable_spec());
@@ -342,7 +291,8 @@ absl::Status PrepareServiceUpdate(const Env& env, const corev1::Service& old,
   }
   KeepNodePorts(old.spec(), spec);
   DropWithType(old.spec(), spec);
-  SKIFF_RETURN_IF_ERROR(SettleFamilies(&old.spec(), service->metadata().name(), spec));
+  SKIFF_RETURN_IF_ERROR(
+      SettleServiceFamilies(*env.network, &old.spec(), service->metadata().name(), spec));
   SKIFF_RETURN_IF_ERROR(CheckServiceClaims(env, *service, old.spec()));
   SKIFF_RETURN_IF_ERROR(AssignClusterIp(env, service->metadata().name(), spec));
   return AssignNodePorts(env, /*is_new=*/false, spec);

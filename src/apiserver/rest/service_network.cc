@@ -2,21 +2,23 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_split.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 
 namespace skiff::apiserver {
 namespace {
 
-// The host of that number in a network of IPv4.
+// The host of that number in a network.
 api::IpAddress HostOf(const api::IpNetwork& network, uint64_t host) {
   api::IpAddress out = network.address;
-  for (size_t i = 0; i < 4; ++i) out.bytes[15 - i] |= static_cast<uint8_t>(host >> (8 * i));
+  for (size_t i = 0; i < 8; ++i) out.bytes[15 - i] |= static_cast<uint8_t>(host >> (8 * i));
   return out;
 }
 
-// The last one, which means all of them.
+// The end of the host numbers that are allocated. In IPv4 that is the broadcast address.
 uint64_t HostsEnd(const api::IpNetwork& network) {
-  return (uint64_t{1} << (32 - network.prefix)) - 1;
+  if (network.address.is_v4) return (uint64_t{1} << (32 - network.prefix)) - 1;
+  return uint64_t{1} << std::min(128 - network.prefix, 62);
 }
 
 }  // namespace
@@ -24,21 +26,23 @@ uint64_t HostsEnd(const api::IpNetwork& network) {
 std::vector<api::IpNetwork> ServiceNetworks(const store::Snapshot& snapshot,
                                             const std::string& initial) {
   std::vector<api::IpNetwork> out;
-  bool is_told = false;
-  const auto add = [&out](const std::string& text) {
+  std::vector<std::string> untold = absl::StrSplit(initial, ',');
+  std::set<bool> families;  // Values of is_v4.
+  for (const std::string& text : untold) families.insert(text.find(':') == std::string::npos);
+  const auto add = [&](const std::string& text) {
     const auto network = api::IpNetwork::ParseLoosely(text);
-    if (network && network->address.is_v4) out.push_back(*network);
+    if (network && families.contains(network->address.is_v4)) out.push_back(*network);
   };
   snapshot.Scan(
       store::Prefix(api::ResourceOf<networkingv1::ServiceCIDR>()), "",
       [&](absl::string_view, const api::ObjectPtr& cidr) {
         for (const std::string& text : cidr->As<networkingv1::ServiceCIDR>().spec().cidrs()) {
-          is_told = is_told || text == initial;
+          std::erase(untold, text);
           if (!cidr->meta().has_deletion_timestamp()) add(text);
         }
         return true;
       });
-  if (!is_told) add(initial);
+  for (const std::string& text : untold) add(text);
   return out;
 }
 
@@ -47,8 +51,18 @@ bool IsServiceAddress(const store::Snapshot& snapshot, const std::string& initia
   const std::vector<api::IpNetwork> networks = ServiceNetworks(snapshot, initial);
   return std::any_of(networks.begin(), networks.end(), [&](const api::IpNetwork& network) {
     return network.Contains(address) && address.bytes != network.address.bytes &&
-           address.bytes != HostOf(network, HostsEnd(network)).bytes;
+           (!address.is_v4 || address.bytes != HostOf(network, HostsEnd(network)).bytes);
   });
+}
+
+std::vector<std::string> ClusterIpsOf(const corev1::ServiceSpec& spec) {
+  std::vector<std::string> out;
+  const auto add = [&out](const std::string& text) {
+    if (const auto address = api::IpAddress::ParseLoosely(text)) out.push_back(address->ToString());
+  };
+  add(spec.cluster_ip());
+  if (spec.cluster_ips_size() > 1) add(spec.cluster_ips(1));
+  return out;
 }
 
 bool IsReserved(const store::Snapshot& snapshot, const std::string& ip) {

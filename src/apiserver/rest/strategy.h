@@ -55,7 +55,8 @@ struct Env {
   bool owners_settled = false;
   const std::function<absl::Status()>* may_create = nullptr;  // WriteOptions has it.
   // A free cluster IP or node port; kResourceExhausted.
-  std::function<absl::StatusOr<std::string>()> allocate_cluster_ip;
+  std::function<absl::StatusOr<std::string>()> allocate_cluster_ip;  // IPv4.
+  std::function<absl::StatusOr<std::string>()> allocate_cluster_ipv6;
   std::function<absl::StatusOr<int32_t>()> allocate_node_port;
   // The text that `make` makes, which may be another each time, as signatures are: all plans of one
   // write get the same for the same key.
