@@ -15,7 +15,8 @@ void ChooseDnsAddress(const client::Informer& services, const std::string& previ
                       corev1::Service* dns) {
   const auto is_free = [&](const std::string& ip) {
     return std::none_of(services.objects().begin(), services.objects().end(), [&](const auto& one) {
-      return one.second->template As<corev1::Service>().spec().cluster_ip() == ip;
+      const auto& ips = one.second->template As<corev1::Service>().spec().cluster_ips();
+      return std::find(ips.begin(), ips.end(), ip) != ips.end();
     });
   };
   if (!previous.empty() && previous != "None" && is_free(previous)) {

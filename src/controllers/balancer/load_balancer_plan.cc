@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 #include <optional>
 
 #include "absl/strings/match.h"
@@ -6,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "api/host_limitations.h"
 #include "api/load_balancer.h"
+#include "api/validation/addresses.h"
 #include "base/ipv4.h"
 #include "controllers/balancer/load_balancer.h"
 
@@ -60,9 +62,34 @@ std::string BalancerHolder(const api::Object& service) {
 
 std::optional<uint32_t> InternalAddressOf(const api::Object& node) {
   for (const auto& address : node.As<corev1::Node>().status().addresses()) {
-    if (address.type() == "InternalIP") return ParseIpv4(address.address());
+    if (address.type() != "InternalIP") continue;
+    if (const std::optional<uint32_t> ipv4 = ParseIpv4(address.address())) return ipv4;
   }
   return std::nullopt;
+}
+
+// The index of an address's family in the Service's ipFamilies, and the address's bytes.
+using BalancerAddress = std::pair<int, std::array<uint8_t, 16>>;
+
+// Returns the Node's first InternalIP in each family of the Service.
+std::map<BalancerAddress, std::string> NodeAddressesFor(const corev1::ServiceSpec& spec,
+                                                        const api::Object& node) {
+  std::map<BalancerAddress, std::string> out;
+  for (int i = 0; i < std::max(spec.ip_families_size(), 1); ++i) {
+    const bool ipv4 = spec.ip_families().empty() || spec.ip_families(i) == "IPv4";
+    for (const auto& address : node.As<corev1::Node>().status().addresses()) {
+      const auto ip = api::IpAddress::ParseLoosely(address.address());
+      if (address.type() != "InternalIP" || !ip || ip->is_v4 != ipv4) continue;
+      out[{i, ip->bytes}] = ip->ToString();
+      break;
+    }
+  }
+  return out;
+}
+
+bool ServesIpv4(const api::Object& service) {
+  const auto& families = service.As<corev1::Service>().spec().ip_families();
+  return families.size() != 1 || families[0] == "IPv4";
 }
 
 bool PublishesPorts(const api::ObjectPtr& node) {
@@ -129,8 +156,8 @@ class NodePortAssigner {
       outcome.warns = true;
       outcome.message += "; spec.loadBalancerIP needs --load-balancer-pool and is ignored";
     }
-    for (const uint32_t address : AddressesFor(object)) {
-      entry.set_ip(FormatIpv4(address));
+    for (const auto& [order, address] : AddressesFor(object)) {
+      entry.set_ip(address);
       *outcome.status.add_ingress() = entry;
     }
     if (!outcome.status.ingress().empty()) return outcome;
@@ -149,21 +176,22 @@ class NodePortAssigner {
 
   // Returns the nodes that are ready and can serve the Service. While there is none, the next best
   // are listed, so that an outage does not cost the Service its ports.
-  std::set<uint32_t> AddressesFor(const api::Object& service) const {
+  std::map<BalancerAddress, std::string> AddressesFor(const api::Object& service) const {
     const auto local = observed_.endpoint_nodes.find(client::Informer::KeyOf(service));
-    std::map<int, std::set<uint32_t>> by_rank;
+    std::map<int, std::map<BalancerAddress, std::string>> by_rank;
     for (const api::ObjectPtr& node : observed_.nodes) {
-      const std::optional<uint32_t> address = InternalAddressOf(*node);
-      if (!address || node->meta().labels().contains(api::kExcludeFromLoadBalancersLabel)) continue;
+      auto addresses = NodeAddressesFor(service.As<corev1::Service>().spec(), *node);
+      if (addresses.empty() || node->meta().labels().contains(api::kExcludeFromLoadBalancersLabel))
+        continue;
       if (!PublishesPorts(node)) continue;
       const auto* ready =
           api::FindCondition(node->As<corev1::Node>().status().conditions(), "Ready");
       const bool serves =
           local == observed_.endpoint_nodes.end() || local->second.contains(node->meta().name());
-      by_rank[(ready != nullptr && ready->status() == "True" ? 0 : 2) + (serves ? 0 : 1)].insert(
-          *address);
+      by_rank[(ready != nullptr && ready->status() == "True" ? 0 : 2) + (serves ? 0 : 1)].merge(
+          addresses);
     }
-    return by_rank.empty() ? std::set<uint32_t>() : by_rank.begin()->second;
+    return by_rank.empty() ? std::map<BalancerAddress, std::string>() : by_rank.begin()->second;
   }
 
   const LoadBalancersObserved& observed_;
@@ -199,6 +227,11 @@ class PoolAssigner {
   }
 
   BalancerOutcome Assign(const api::Object& object) {
+    if (!ServesIpv4(object)) {
+      return PendingBalancer("AddressUnavailable",
+                             "The pool has only IPv4 addresses; add IPv4 to the Service with "
+                             "ipFamilyPolicy: PreferDualStack, or use its node ports");
+    }
     const std::string& requested = object.As<corev1::Service>().spec().load_balancer_ip();
     for (; requested.empty() && !assigned_.contains(&object) && next_ <= pool_.last; ++next_) {
       // Some clients take such addresses for a network or a broadcast address.
@@ -228,7 +261,8 @@ class PoolAssigner {
 
  private:
   void Take(const api::Object& service, uint32_t address) {
-    if (pool_.Contains(address) && holders_.emplace(address, BalancerHolder(service)).second) {
+    if (ServesIpv4(service) && pool_.Contains(address) &&
+        holders_.emplace(address, BalancerHolder(service)).second) {
       assigned_[&service] = address;
     }
   }

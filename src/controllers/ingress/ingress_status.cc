@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "api/conditions.h"
 #include "api/host_limitations.h"
 #include "api/ingress_class.h"
@@ -14,16 +15,22 @@ namespace {
 
 constexpr size_t kMaxIngressAddresses = 32;
 
-// Returns the empty string for a node that is not ready, or that runs no Ingress proxy.
-std::string IngressAddressOf(const api::ObjectPtr& node) {
-  if (node == nullptr || api::LacksFeature(*node, kPublishedPortsFeature)) return "";
+// Returns the first InternalIP of each family, or nothing for a node that is not ready or runs no
+// Ingress proxy.
+std::vector<std::string> IngressAddressesOf(const api::ObjectPtr& node) {
+  if (node == nullptr || api::LacksFeature(*node, kPublishedPortsFeature)) return {};
   const corev1::NodeStatus& status = node->As<corev1::Node>().status();
   const auto* ready = api::FindCondition(status.conditions(), "Ready");
-  if (ready == nullptr || ready->status() != "True") return "";
+  if (ready == nullptr || ready->status() != "True") return {};
+  std::vector<std::string> out;
+  std::set<bool> families;
   for (const corev1::NodeAddress& address : status.addresses()) {
-    if (address.type() == "InternalIP") return address.address();
+    if (address.type() != "InternalIP" || address.address().empty()) continue;
+    if (families.insert(absl::StrContains(address.address(), ':')).second) {
+      out.push_back(address.address());
+    }
   }
-  return "";
+  return out;
 }
 
 bool ShowsIngressAddresses(const api::Object& ingress, const std::vector<std::string>& addresses) {
@@ -58,7 +65,7 @@ class IngressStatusController final : public Reconciler {
     EnqueueOnChange(ingresses_, runner_);
     classes_.AddHandler([this](const api::ObjectPtr&, const api::ObjectPtr&) { EnqueueAll(); });
     nodes_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
-      if (IngressAddressOf(before) != IngressAddressOf(now)) EnqueueAll();
+      if (IngressAddressesOf(before) != IngressAddressesOf(now)) EnqueueAll();
     });
   }
 
@@ -93,10 +100,11 @@ class IngressStatusController final : public Reconciler {
   std::vector<std::string> Addresses() const {
     std::vector<std::string> addresses;
     for (const auto& [key, node] : nodes_.objects()) {
-      std::string address = IngressAddressOf(node);
-      if (address.empty() || absl::c_linear_search(addresses, address)) continue;
-      addresses.push_back(std::move(address));
-      if (addresses.size() == kMaxIngressAddresses) break;
+      for (std::string& address : IngressAddressesOf(node)) {
+        if (absl::c_linear_search(addresses, address)) continue;
+        addresses.push_back(std::move(address));
+        if (addresses.size() == kMaxIngressAddresses) return addresses;
+      }
     }
     return addresses;
   }

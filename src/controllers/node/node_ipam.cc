@@ -4,8 +4,11 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "api/cluster_network.h"
 #include "api/node_network.h"
+#include "api/validation/addresses.h"
 #include "base/ipv4.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 
@@ -17,7 +20,8 @@ constexpr char kIpamRecord[] = "skiff-pod-network";
 constexpr char kRangeKey[] = "clusterCIDR";
 constexpr char kLastLeaseKey[] = "lastLease";
 constexpr int kNodeSubnetLength = 24;
-constexpr Subnet kFallbackPodRange{0x0af40000, 16};  // 10.244.0.0/16
+constexpr int kNodeIpv6SubnetLength = 64;
+constexpr char kFallbackPodRange[] = "10.244.0.0/16";
 
 std::string EntryOf(const google::protobuf::Map<std::string, std::string>& map, const char* key) {
   const auto found = map.find(key);
@@ -32,42 +36,111 @@ bool InPodNetwork(const api::Object& node) {
   return node.meta().labels().count(api::kPodNetworkLabel) != 0;
 }
 
-absl::StatusOr<Subnet> PreferredSubnet(const api::Object& node) {
-  return Subnet::Parse(EntryOf(node.meta().annotations(), api::kPreferredPodCidrAnnotation));
+std::string PreferredSubnets(const api::Object& node) {
+  return EntryOf(node.meta().annotations(), api::kPreferredPodCidrAnnotation);
+}
+
+// Returns the well-formed CIDRs of a comma-separated list.
+std::vector<api::IpNetwork> ParseCidrList(absl::string_view text) {
+  std::vector<api::IpNetwork> out;
+  for (const absl::string_view one : absl::StrSplit(text, ',')) {
+    const auto network = api::IpNetwork::ParseLoosely(one);
+    if (network && network->is_masked) out.push_back(*network);
+  }
+  return out;
 }
 
 // Without an option, the range is the /16 around the subnet of the first node.
-Subnet InitialRange(const std::vector<api::ObjectPtr>& nodes, const std::string& configured) {
-  if (const auto given = Subnet::Parse(configured); given.ok()) return *given;
+std::string InitialRanges(const std::vector<api::ObjectPtr>& nodes, const std::string& configured) {
+  if (!ParseCidrList(configured).empty()) return configured;
   for (const bool leased : {true, false}) {
     for (const api::ObjectPtr& node : nodes) {
-      const auto subnet = leased ? Subnet::Parse(PodCidrOf(*node)) : PreferredSubnet(*node);
-      if (InPodNetwork(*node) && subnet.ok()) return {subnet->base & 0xffff0000, 16};
+      const auto subnet = Subnet::Parse(leased ? PodCidrOf(*node) : PreferredSubnets(*node));
+      if (InPodNetwork(*node) && subnet.ok()) {
+        return Subnet{subnet->base & 0xffff0000, 16}.ToString();
+      }
     }
   }
   return kFallbackPodRange;
 }
 
-// Subnets are leased in a cycle, so that a freed one is reused as late as possible.
-std::optional<Subnet> FreeSubnet(const Subnet& range, const std::vector<Subnet>& taken,
-                                 const absl::StatusOr<Subnet>& preferred, uint32_t last) {
-  const auto is_free = [&](const Subnet& subnet) {
-    return range.Contains(subnet.base) &&
-           std::none_of(taken.begin(), taken.end(),
-                        [&](const Subnet& other) { return other.Overlaps(subnet); });
-  };
-  if (range.length > kNodeSubnetLength) return std::nullopt;
-  if (preferred.ok() && preferred->length == kNodeSubnetLength && is_free(*preferred)) {
-    return *preferred;
+// The node subnets of one family's pod range. They are leased in a cycle, so that a freed one is
+// reused as late as possible.
+class NodeSubnetPool {
+ public:
+  // `last` lists the subnets of the latest lease.
+  NodeSubnetPool(const api::IpNetwork& range, const std::vector<api::ObjectPtr>& nodes,
+                 absl::string_view last)
+      : range_(range), length_(range.address.is_v4 ? kNodeSubnetLength : kNodeIpv6SubnetLength) {
+    if (range.prefix <= length_) count_ = uint64_t{1} << std::min(length_ - range.prefix, 32);
+    for (const api::ObjectPtr& node : nodes) {
+      const corev1::NodeSpec& spec = node->As<corev1::Node>().spec();
+      const std::string all =
+          spec.pod_cidrs().empty() ? spec.pod_cidr() : absl::StrJoin(spec.pod_cidrs(), ",");
+      for (const api::IpNetwork& subnet : ParseCidrList(all)) taken_.push_back(subnet);
+    }
+    for (const api::IpNetwork& subnet : ParseCidrList(last)) {
+      if (range_.Contains(subnet.address)) next_ = IndexOf(subnet) + 1;
+    }
   }
-  const uint32_t count = 1U << (kNodeSubnetLength - range.length);
-  const uint32_t first = range.Contains(last) ? ((last - range.base) >> 8) + 1 : 0;
-  for (uint32_t i = 0; i < count; ++i) {
-    const Subnet subnet{range.base + ((first + i) % count << 8), kNodeSubnetLength};
-    if (is_free(subnet)) return subnet;
+
+  // Takes a subnet of the list `preferred` if one is free, and otherwise the next free one.
+  std::optional<api::IpNetwork> Lease(absl::string_view preferred) {
+    if (count_ == 0) return std::nullopt;
+    for (const api::IpNetwork& subnet : ParseCidrList(preferred)) {
+      if (subnet.prefix == length_ && range_.Contains(subnet.address) && Take(subnet))
+        return subnet;
+    }
+    // The limit bounds the search when a hand-written podCIDR covers much of an IPv6 range.
+    for (uint64_t i = 0; i < std::min<uint64_t>(count_, 1 << 16); ++i) {
+      const api::IpNetwork subnet = At((next_ + i) % count_);
+      if (Take(subnet)) return subnet;
+    }
+    return std::nullopt;
   }
-  return std::nullopt;
-}
+
+  std::string ExhaustedMessage() const {
+    return absl::StrCat("Every /", length_, " of the pod range ", range_.ToString(),
+                        " is leased; delete a Node to free its subnet");
+  }
+
+ private:
+  // The index of the last byte of a node subnet's prefix.
+  size_t LastPrefixByte() const { return range_.address.is_v4 ? 14 : 7; }
+
+  api::IpNetwork At(uint64_t index) const {
+    api::IpNetwork subnet = range_;
+    subnet.prefix = length_;
+    for (size_t i = 0; i < 4; ++i) {
+      subnet.address.bytes[LastPrefixByte() - i] |= static_cast<uint8_t>(index >> (8 * i));
+    }
+    return subnet;
+  }
+
+  uint64_t IndexOf(const api::IpNetwork& subnet) const {
+    uint64_t index = 0;
+    for (size_t i = 0; i < 4; ++i) {
+      index |= uint64_t{subnet.address.bytes[LastPrefixByte() - i]} << (8 * i);
+    }
+    return index & (count_ - 1);
+  }
+
+  bool Take(const api::IpNetwork& subnet) {
+    const auto overlaps = [&](const api::IpNetwork& other) {
+      return other.Contains(subnet.address) || subnet.Contains(other.address);
+    };
+    if (std::any_of(taken_.begin(), taken_.end(), overlaps)) return false;
+    taken_.push_back(subnet);
+    next_ = IndexOf(subnet) + 1;
+    return true;
+  }
+
+  api::IpNetwork range_;
+  int length_;
+  uint64_t count_ = 0;
+  uint64_t next_ = 0;
+  std::vector<api::IpNetwork> taken_;
+};
 
 class NodeIpamController final : public Reconciler {
  public:
@@ -111,35 +184,34 @@ Plan PlanPodCidrs(const api::ObjectPtr& record, const std::vector<api::ObjectPtr
   auto updated = record != nullptr ? record->CopyAs<corev1::ConfigMap>()
                                    : std::make_unique<corev1::ConfigMap>();
   auto& data = *updated->mutable_data();
-  const Subnet range = Subnet::Parse(data[kRangeKey]).value_or(InitialRange(nodes, configured));
-  uint32_t last =
-      ParseIpv4(data[kLastLeaseKey].substr(0, data[kLastLeaseKey].find('/'))).value_or(0);
-  std::vector<Subnet> taken;
-  for (const api::ObjectPtr& node : nodes) {
-    if (const auto subnet = Subnet::Parse(PodCidrOf(*node)); subnet.ok()) taken.push_back(*subnet);
+  if (ParseCidrList(data[kRangeKey]).empty()) data[kRangeKey] = InitialRanges(nodes, configured);
+  const std::string last = data[kLastLeaseKey].substr(0, data[kLastLeaseKey].find(' '));
+  std::vector<NodeSubnetPool> pools;
+  for (const api::IpNetwork& range : ParseCidrList(data[kRangeKey])) {
+    pools.emplace_back(range, nodes, last);
   }
   Plan plan;
   for (const api::ObjectPtr& node : nodes) {
     if (!InPodNetwork(*node) || !PodCidrOf(*node).empty()) continue;
-    const std::optional<Subnet> subnet = FreeSubnet(range, taken, PreferredSubnet(*node), last);
-    if (!subnet) {
-      plan.events.push_back({node, "Warning", "CIDRNotAvailable",
-                             absl::StrCat("Every /24 of the pod range ", range.ToString(),
-                                          " is leased; delete a Node to free its subnet")});
-      continue;
+    std::vector<std::string> subnets;
+    for (NodeSubnetPool& pool : pools) {
+      const std::optional<api::IpNetwork> subnet = pool.Lease(PreferredSubnets(*node));
+      if (!subnet) {
+        plan.events.push_back({node, "Warning", "CIDRNotAvailable", pool.ExhaustedMessage()});
+        break;
+      }
+      subnets.push_back(subnet->ToString());
     }
-    taken.push_back(*subnet);
-    last = subnet->base;
+    if (subnets.size() < pools.size()) continue;  // podCIDRs cannot be extended later.
     auto leased = node->CopyAs<corev1::Node>();
-    leased->mutable_spec()->set_pod_cidr(subnet->ToString());
-    leased->mutable_spec()->add_pod_cidrs(subnet->ToString());
+    leased->mutable_spec()->set_pod_cidr(subnets.front());
+    leased->mutable_spec()->mutable_pod_cidrs()->Assign(subnets.begin(), subnets.end());
     plan.writes.push_back(client::Write::Update(std::move(leased)));
     // With the UID, no lease leaves the ConfigMap unchanged.
-    data[kLastLeaseKey] =
-        absl::StrCat(subnet->ToString(), " ", node->meta().name(), " ", node->meta().uid());
+    data[kLastLeaseKey] = absl::StrCat(absl::StrJoin(subnets, ","), " ", node->meta().name(), " ",
+                                       node->meta().uid());
   }
   if (plan.writes.empty()) return plan;
-  data[kRangeKey] = range.ToString();
   updated->mutable_metadata()->set_name(kIpamRecord);
   updated->mutable_metadata()->set_namespace_(kIpamNamespace);
   plan.writes.push_back(record != nullptr ? client::Write::Update(std::move(updated))

@@ -1,5 +1,5 @@
-// The node IPAM controller. It leases a /24 of the cluster's pod range to each Node that has the
-// label api::kPodNetworkLabel and no pod CIDR. Deleting a Node frees its subnet.
+// The node IPAM controller. It leases a /24 of the IPv4 pod range and a /64 of the IPv6 one to each
+// Node that has the label api::kPodNetworkLabel and no pod CIDR. Deleting a Node frees its subnet.
 //
 // The ConfigMap kube-system/skiff-pod-network holds the range. Every lease rewrites it in the same
 // conditional transaction, so a controller with an outdated view cannot lease a subnet twice.
