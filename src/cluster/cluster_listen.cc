@@ -7,6 +7,7 @@
 #include "cluster/serving/client_ca_rotation.h"
 #include "cluster/serving/sign_in.h"
 #include "cluster/workers/join_token_records.h"
+#include "cluster/workers/node_enrollment.h"
 #include "cluster/workers/server_leases.h"
 #include "http/bind.h"
 
@@ -32,11 +33,12 @@ std::string LocalCluster::ReachedAt() const {
 // `bound` is the "HOST:PORT" that http::Bind has returned for `where`.
 void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& bound) {
   if (where.in_the_clear || control_plane_ == nullptr) return;
-  worker_routes_ = std::make_unique<WorkerRoutes>(
-      WorkerRoutesOptions{authority_,
-                          {{client::kNetworkSetting, network_.Encode()}},
-                          control_plane_.get(),
-                          nodes_->images()});
+  WorkerRoutesOptions routes{authority_,
+                             {{client::kNetworkSetting, network_.Encode()}},
+                             control_plane_.get(),
+                             nodes_->images()};
+  if (options_.ipv6_routed) routes.settings[kIpv6RoutedSetting] = "true";
+  worker_routes_ = std::make_unique<WorkerRoutes>(std::move(routes));
   api_threads_->SetWorkerRoutes(worker_routes_.get());
   // The test API signs its clients' certificates with the CA of the start.
   if (admin_loop_ != nullptr && virtual_time_ == nullptr && !options_.test_api) {

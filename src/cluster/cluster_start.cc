@@ -50,6 +50,7 @@ absl::Status LocalCluster::Start() {
   nodes.registries_file = options_.registries;
   nodes.devices_file = options_.devices;
   nodes.direct_routing = options_.direct_routing;
+  nodes.ipv6_routed = options_.ipv6_routed;
   nodes.pod_max_pids = options_.pod_max_pids;
   nodes.eviction_hard = options_.eviction_hard;
   nodes.strict = options_.strict;

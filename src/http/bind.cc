@@ -67,11 +67,17 @@ absl::StatusOr<Bound> BindTcp(const std::string& address) {
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> name(found, freeaddrinfo);
   const int on = 1;
   UniqueFd fd(socket(name->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  // [::] serves both families, whatever net.ipv6.bindv6only says.
+  const int off = 0;
+  if (fd.valid() && name->ai_family == AF_INET6 &&
+      setsockopt(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) != 0) {
+    return BindError(address);
+  }
   if (!fd.valid() || setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
       bind(fd.get(), name->ai_addr, name->ai_addrlen) != 0) {
     return BindError(address);
   }
-  const std::string host = where.host == "0.0.0.0"       ? "127.0.0.1"
+  const std::string host = where.host == "0.0.0.0" || where.host == "::" ? "127.0.0.1"
                            : name->ai_family == AF_INET6 ? absl::StrCat("[", where.host, "]")
                                                          : where.host;
   const int port = PortOf(fd);

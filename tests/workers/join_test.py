@@ -72,7 +72,7 @@ class Join(unittest.TestCase):
     def test_bad_options_are_refused(self):
         joining = ("--server", self.url, "--token", self.server.token())
         self.assert_refused(self.worker("a", node_name="Big_Name"), "name .* is invalid", *joining)
-        self.assert_refused(self.worker("b", ip="192.0.2.77"), "not an IPv4 address of this",
+        self.assert_refused(self.worker("b", ip="192.0.2.77"), "not an IP address of this",
                             *joining)
         self.assert_refused(self.worker("c"), "kubectl label node", *joining,
                             "--label", "node-role.kubernetes.io/control-plane=")

@@ -13,11 +13,12 @@ namespace skiff::cluster {
 api::ObjectPtr HolderOfAddress(const store::Snapshot& state, const std::string& address,
                                const std::string& except) {
   api::ObjectPtr holder;
+  if (address.starts_with("127.") || address == "::1") return holder;  // Every machine has these.
   state.Scan(store::Prefix(api::ResourceOf<corev1::Node>()), "",
              [&](absl::string_view, const api::ObjectPtr& node) {
-               if (node->meta().name() != except &&
-                   apiserver::InternalIpOf(node->As<corev1::Node>()) == address) {
-                 holder = node;
+               if (node->meta().name() == except) return true;
+               for (const auto& one : node->As<corev1::Node>().status().addresses()) {
+                 if (one.type() == "InternalIP" && one.address() == address) holder = node;
                }
                return holder == nullptr;
              });

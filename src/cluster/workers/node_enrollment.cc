@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
 #include "api/validation/addresses.h"
@@ -48,10 +49,10 @@ absl::Status CheckEnrollRequest(const client::EnrollRequest& request) {
         "letters, digits, '-' and '.' that starts and ends with a letter or digit"));
   }
   const auto address = api::IpAddress::ParseLoosely(request.address);
-  if (!address || !address->is_v4 || address->ToString() != request.address ||
-      request.address == "0.0.0.0") {
+  if (!address || address->ToString() != request.address || request.address == "0.0.0.0" ||
+      request.address == "::") {
     return absl::InvalidArgumentError(absl::StrCat(
-        "the node IP \"", request.address, "\" is invalid: give an IPv4 address of this machine"));
+        "the node IP \"", request.address, "\" is invalid: give an IP address of this machine"));
   }
   for (const auto& [key, value] : request.labels) {
     std::vector<std::string> faults = api::CheckQualifiedName(key);
@@ -65,6 +66,15 @@ absl::Status CheckEnrollRequest(const client::EnrollRequest& request) {
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckNodeFamily(const client::EnrollRequest& request,
+                             const api::ClusterNetwork& network) {
+  if (absl::StrContains(request.address, ':') == network.IsIpv6Primary()) return absl::OkStatus();
+  const std::string family = network.Families().front();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the node IP ", request.address, " is not of the cluster's primary family, ",
+                   family, ": give --server and --node-ip with ", family, " addresses"));
 }
 
 absl::Status CheckWorkerClock(const client::EnrollRequest& request, absl::Time now) {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "api/cluster_network.h"
 #include "api/object.h"
 #include "base/certificate.h"
 #include "client/client.h"
@@ -36,6 +37,14 @@ absl::StatusOr<std::string> NodeKeyId(const std::string& public_key_pem);
 
 // kInvalidArgument: the name, the address or a label is not allowed.
 absl::Status CheckEnrollRequest(const client::EnrollRequest& request);
+
+// The key in Enrollment::settings that is present if the server has the option ipv6_routed.
+inline constexpr char kIpv6RoutedSetting[] = "ipv6Routed";
+
+// Pods reach the Service `kubernetes`, which has the primary family, at the worker's server. So a
+// worker must join in that family. kInvalidArgument.
+absl::Status CheckNodeFamily(const client::EnrollRequest& request,
+                             const api::ClusterNetwork& network);
 
 // kFailedPrecondition, with both times: the worker's clock is far from `now`.
 absl::Status CheckWorkerClock(const client::EnrollRequest& request, absl::Time now);

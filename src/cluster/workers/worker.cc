@@ -5,11 +5,11 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "api/cluster_network.h"
 #include "base/fork_safety.h"
-#include "base/ipv4.h"
 #include "base/public_key.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
@@ -49,7 +49,7 @@ absl::Status CheckWorkerOptions(const WorkerOptions& options) {
   if (!options.token.empty()) SKIFF_RETURN_IF_ERROR(client::ParseJoinToken(options.token).status());
   if (!options.node_ip.empty() && !IsLocalIp(options.node_ip)) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "the node IP \"", options.node_ip, "\" is not an IPv4 address of this machine: choose one ",
+        "the node IP \"", options.node_ip, "\" is not an IP address of this machine: choose one ",
         "that `ip address` shows, or leave it out to use the one that reaches the server"));
   }
   SKIFF_RETURN_IF_ERROR(node::ReadRegistriesFile(options.registries).status());
@@ -202,6 +202,8 @@ class JoinedWorker final : public ProcessBound, public Worker {
     SKIFF_ASSIGN_OR_RETURN(
         node.network,
         api::ClusterNetwork::Decode(identity_.enrollment.settings[client::kNetworkSetting]));
+    ipv6_primary_ = node.network.IsIpv6Primary();
+    node.ipv6_routed = identity_.enrollment.settings.contains(kIpv6RoutedSetting);
     node.registries_file = options_.registries;
     node.devices_file = options_.devices;
     node.direct_routing = options_.direct_routing;
@@ -231,10 +233,18 @@ class JoinedWorker final : public ProcessBound, public Worker {
 
   // Pods reach the Service `kubernetes` at the server that the worker itself uses.
   void RouteApiTo(const std::string& address) {
-    const auto ip = ResolveServerIp(address);
+    const auto ip = ResolveServerIp(address, ipv6_primary_);
+    if (ip.ok() && absl::StrContains(*ip, ':') != ipv6_primary_) {
+      Logger(sink_, "worker")
+          .Error(
+              "pods cannot reach the API at %s, which has no address of the cluster's primary "
+              "IP family; give the server such an address",
+              address);
+      return;
+    }
     uint32_t port = 0;
     if (ip.ok() && absl::SimpleAtoi(address.substr(address.rfind(':') + 1), &port)) {
-      nodes_->RouteApi(ParseIpv4(*ip).value_or(0), static_cast<uint16_t>(port));
+      nodes_->RouteApi(*ip, static_cast<uint16_t>(port));
     }
   }
 
@@ -247,6 +257,7 @@ class JoinedWorker final : public ProcessBound, public Worker {
   WorkerIdentity identity_;
   // A first join may have created the Node. Its key must then stay, or the name would be lost.
   bool may_have_node_ = false;
+  bool ipv6_primary_ = false;
   streaming::KubeletSocket kubelet_socket_;
   std::unique_ptr<WorkerDirectory> directory_;
   std::unique_ptr<ThreadLoops> loops_;

@@ -13,6 +13,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/ip_address.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "client/remote/worker_protocol.h"
@@ -23,67 +24,91 @@ namespace {
 
 constexpr int kDefaultApiPort = 6443;
 
-std::string TextOfIp(const sockaddr_in& address) {
-  std::array<char, INET_ADDRSTRLEN> text{};
-  inet_ntop(AF_INET, &address.sin_addr, text.data(), text.size());
+using ResolvedAddresses = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
+
+std::string TextOfIp(const sockaddr* address, socklen_t size) {
+  std::array<char, NI_MAXHOST> text{};
+  getnameinfo(address, size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST);
   return text.data();
+}
+
+// Returns null unless `ip` is a numeric address.
+ResolvedAddresses NumericSocketAddress(const std::string& ip, int port) {
+  addrinfo hints{};
+  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(ip.c_str(), absl::StrCat(port).c_str(), &hints, &found) != 0) found = nullptr;
+  return {found, freeaddrinfo};
 }
 
 }  // namespace
 
 absl::StatusOr<std::string> ServerAddressOf(const std::string& url) {
-  absl::string_view text = absl::StripSuffix(absl::StripPrefix(url, "https://"), "/");
+  const absl::string_view text = absl::StripSuffix(absl::StripPrefix(url, "https://"), "/");
   int port = kDefaultApiPort;
-  const size_t colon = text.find(':');
-  const absl::string_view host = text.substr(0, colon);
-  if (host.empty() || text.find_first_of("/@?# []") != absl::string_view::npos ||
+  const bool bracketed = text.starts_with("[");
+  const size_t colon = text.find(':', bracketed ? text.find(']') : 0);
+  absl::string_view host = text.substr(0, colon);
+  in6_addr ipv6{};
+  const bool valid_host =
+      bracketed ? absl::ConsumePrefix(&host, "[") && absl::ConsumeSuffix(&host, "]") &&
+                      inet_pton(AF_INET6, std::string(host).c_str(), &ipv6) == 1
+                : !host.empty() && host.find_first_of("[]") == absl::string_view::npos;
+  if (!valid_host || text.find_first_of("/@?# ") != absl::string_view::npos ||
       (colon != absl::string_view::npos && !absl::SimpleAtoi(text.substr(colon + 1), &port)) ||
       port < 1 || port > 65535) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the server URL \"", url, "\" is invalid: want https://HOST:PORT with a host ",
-                     "name or an IPv4 address, such as https://10.0.0.1:6443"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the server URL \"", url, "\" is invalid: want https://HOST:PORT with a host name or an ",
+        "IP address, such as https://10.0.0.1:6443 or https://[fd00::1]:6443"));
   }
   return client::JoinHostPort(host, port);
 }
 
-absl::StatusOr<std::string> ResolveServerIp(const std::string& address) {
+absl::StatusOr<std::string> ResolveServerIp(const std::string& address, bool prefer_ipv6) {
   const std::string host = client::HostOfAddress(address);
   addrinfo hints{};
-  hints.ai_family = AF_INET;
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (const int error = getaddrinfo(host.c_str(), nullptr, &hints, &found); error != 0) {
     return absl::UnavailableError(
         absl::StrCat("cannot resolve the server name ", host, ": ", gai_strerror(error)));
   }
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(found, freeaddrinfo);
-  return TextOfIp(*reinterpret_cast<const sockaddr_in*>(found->ai_addr));
+  const ResolvedAddresses owned(found, freeaddrinfo);
+  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
+    if ((at->ai_family == AF_INET6) == prefer_ipv6) return TextOfIp(at->ai_addr, at->ai_addrlen);
+  }
+  return TextOfIp(found->ai_addr, found->ai_addrlen);
 }
 
 absl::StatusOr<std::string> LocalIpTowards(const std::string& address) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string ip, ResolveServerIp(address));
-  sockaddr_in name{};
-  name.sin_family = AF_INET;
-  name.sin_port = htons(kDefaultApiPort);
-  inet_pton(AF_INET, ip.c_str(), &name.sin_addr);
-  socklen_t size = sizeof name;
-  const UniqueFd probe(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  if (connect(probe.get(), reinterpret_cast<sockaddr*>(&name), size) != 0 ||
-      getsockname(probe.get(), reinterpret_cast<sockaddr*>(&name), &size) != 0) {
-    return absl::UnavailableError(
-        absl::StrCat(ErrnoStatus(errno, "cannot reach the server at " + address).message(),
-                     ": check the address and this machine's routes"));
+  int error = EINVAL;
+  for (const bool prefer_ipv6 : {false, true}) {
+    SKIFF_ASSIGN_OR_RETURN(const std::string ip, ResolveServerIp(address, prefer_ipv6));
+    const ResolvedAddresses server = NumericSocketAddress(ip, kDefaultApiPort);
+    if (server == nullptr) continue;
+    sockaddr_storage storage{};
+    auto* const name = reinterpret_cast<sockaddr*>(&storage);
+    socklen_t size = sizeof storage;
+    const UniqueFd probe(socket(server->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    if (connect(probe.get(), server->ai_addr, server->ai_addrlen) == 0 &&
+        getsockname(probe.get(), name, &size) == 0) {
+      return TextOfIp(name, size);
+    }
+    error = errno;
   }
-  return TextOfIp(name);
+  return absl::UnavailableError(
+      absl::StrCat(ErrnoStatus(error, "cannot reach the server at " + address).message(),
+                   ": check the address and this machine's routes"));
 }
 
 bool IsLocalIp(const std::string& ip) {
-  sockaddr_in name{};
-  name.sin_family = AF_INET;
-  const UniqueFd probe(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  return inet_pton(AF_INET, ip.c_str(), &name.sin_addr) == 1 &&
-         bind(probe.get(), reinterpret_cast<sockaddr*>(&name), sizeof name) == 0 &&
-         network::MachineHasAddress(ntohl(name.sin_addr.s_addr));
+  const ResolvedAddresses name = NumericSocketAddress(ip, 0);
+  const std::optional<Ip> parsed = Ip::Parse(ip);
+  if (name == nullptr || !parsed) return false;
+  const UniqueFd probe(socket(name->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  return bind(probe.get(), name->ai_addr, name->ai_addrlen) == 0 &&
+         network::MachineHasAddress(*parsed);
 }
 
 std::string ShortHostName() {

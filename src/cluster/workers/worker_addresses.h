@@ -13,13 +13,14 @@ namespace skiff::cluster {
 // kInvalidArgument.
 absl::StatusOr<std::string> ServerAddressOf(const std::string& url);
 
-// Returns the IPv4 address of the host in "HOST:PORT". kUnavailable: it has none.
-absl::StatusOr<std::string> ResolveServerIp(const std::string& address);
+// Returns an address of the host in "HOST:PORT", in the preferred family if the host has one.
+// kUnavailable: it has none.
+absl::StatusOr<std::string> ResolveServerIp(const std::string& address, bool prefer_ipv6 = false);
 
 // Returns the source address that the routing table chooses for the server. Sends no packet.
 absl::StatusOr<std::string> LocalIpTowards(const std::string& address);
 
-// Whether `ip` is an IPv4 address of this machine.
+// Whether `ip` is an IP address of this machine.
 bool IsLocalIp(const std::string& ip);
 
 // The host name in lower case, without its domain.

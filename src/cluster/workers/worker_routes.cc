@@ -112,6 +112,7 @@ absl::Status WorkerRoutes::Enroll(const ExchangePtr& exchange, Executor* loop) {
   SKIFF_ASSIGN_OR_RETURN(const std::string key_id, NodeKeyId(request.public_key_pem));
   SKIFF_RETURN_IF_ERROR(AuthorizeEnrollment(*exchange, request, key_id, now));
   SKIFF_RETURN_IF_ERROR(CheckEnrollRequest(request));
+  SKIFF_RETURN_IF_ERROR(CheckNodeFamily(request, options_.plane->server().network()));
   absl::StatusOr<api::MessagePtr> node =
       PlanNode(*options_.plane->server().snapshot(), request, key_id);
   const api::ObjectPtr own = FindNode(request.name);
