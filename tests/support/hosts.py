@@ -20,6 +20,10 @@ Answer = collections.namedtuple("Answer", "server client")
 eventually = functools.partial(support.eventually, patience=PATIENCE)
 
 
+def family_of(address):
+    return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
 class Namespace:
     """A network namespace. Sockets and processes made through it live there."""
 
@@ -67,9 +71,9 @@ class Namespace:
         assert done.returncode == 0, f"{script}: {done.returncode}: {done.stdout}{done.stderr}"
         return done.stdout
 
-    def socket(self, kind=TCP, timeout=2):
+    def socket(self, kind=TCP, timeout=2, family=socket.AF_INET):
         with self.entered():
-            made = socket.socket(socket.AF_INET, kind)
+            made = socket.socket(family, kind)
         made.settimeout(timeout)
         return made
 
@@ -81,7 +85,7 @@ class Namespace:
 
     def ask(self, address, port, kind=TCP, timeout=2):
         """The answer of the echo server there, or "refused", "timeout" or "unreachable"."""
-        with self.socket(kind, timeout) as client:
+        with self.socket(kind, timeout, family_of(address)) as client:
             try:
                 client.connect((address, port))
             except OSError as error:
@@ -168,7 +172,9 @@ class EchoServer:
         self.selector = selectors.DefaultSelector()
         for port in ports:
             for kind in TCP, UDP:
-                server = namespace.socket(kind)
+                server = namespace.socket(kind, family=family_of(address))
+                if ":" in address:
+                    server.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
                 server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                 server.bind((address, port))
                 if kind == TCP:
