@@ -16,7 +16,8 @@ constexpr absl::Duration kAddressCheckPeriod = absl::Seconds(1);
 
 absl::StatusOr<std::unique_ptr<AddressWatch>> AddressWatch::Start(std::function<bool()> check) {
   SKIFF_ASSIGN_OR_RETURN(NetlinkSocket socket, NetlinkSocket::Open(NETLINK_ROUTE));
-  SKIFF_RETURN_IF_ERROR(socket.Subscribe({RTNLGRP_IPV4_IFADDR}, socket.port()));
+  SKIFF_RETURN_IF_ERROR(
+      socket.Subscribe({RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR}, socket.port()));
   std::unique_ptr<AddressWatch> out(new AddressWatch(std::move(check)));
   AddressWatch* const self = out.get();
   RunOnLoop(&self->loop_, [&] {
@@ -44,8 +45,8 @@ void AddressWatch::Schedule() {
   });
 }
 
-bool MachineHasAddress(uint32_t address) {
-  if (kLoopbackSubnet.Contains(address)) return true;
+bool MachineHasAddress(const Ip& address) {
+  if (address.IsLoopback()) return true;
   const absl::StatusOr<HostNetwork> host = HostNetwork::Read();
   return !host.ok() || host->LinkWith(address).ok();
 }

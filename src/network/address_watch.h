@@ -1,4 +1,4 @@
-// Runs a check whenever the IPv4 addresses of this machine change.
+// Runs a check whenever the addresses of this machine change.
 //
 // Threads: the check runs on the watch's own thread and may block. The destructor waits for it.
 #pragma once
@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 
+#include "base/ip_address.h"
 #include "base/uv_executor.h"
 #include "network/kernel/netlink_monitor.h"
 
@@ -32,6 +33,6 @@ class AddressWatch {
 
 // Returns whether a link of this machine has `address`. Also returns true for a loopback address,
 // and if the links cannot be listed. Unlike bind(2), it is not affected by ip_nonlocal_bind.
-bool MachineHasAddress(uint32_t address);
+bool MachineHasAddress(const Ip& address);
 
 }  // namespace skiff::network

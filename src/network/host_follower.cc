@@ -45,6 +45,11 @@ absl::Status HostFollower::Start() {
   SKIFF_RETURN_IF_ERROR(socket.Subscribe(
       {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_NETCONF},
       node_->host_routing().port()));
+  if (node_->LayoutOf(IpFamily::kIpv6) != nullptr) {
+    SKIFF_RETURN_IF_ERROR(
+        socket.Subscribe({RTNLGRP_IPV6_IFADDR, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_NETCONF},
+                         node_->host_routing().port()));
+  }
   monitor_ = std::make_unique<NetlinkMonitor>(loop_, std::move(socket), ConcernsOutwardLinks,
                                               [this] { ScheduleRefresh(); });
   ScheduleRefresh();
@@ -74,7 +79,7 @@ void HostFollower::Report(const absl::Status& status) {
 
 absl::Status HostFollower::Refresh() {
   SKIFF_ASSIGN_OR_RETURN(const HostNetwork host, HostNetwork::Read(&node_->host_routing()));
-  const uint32_t underlay = node_->layout().underlay;
+  const Ip underlay = node_->layout().underlay;
   outward_links_.clear();
   if (const auto link = host.LinkWith(underlay); link.ok()) outward_links_.push_back(link->name);
   if (const auto link = host.DefaultLink()) outward_links_.push_back(link->name);
@@ -82,7 +87,7 @@ absl::Status HostFollower::Refresh() {
 
   // While the link is gone, as during a network restart, pods keep their MTU.
   const int before = node_->mtu();
-  const int mtu = host.PodMtu(underlay).value_or(before);
+  const int mtu = node_->PodMtuOn(host).value_or(before);
   if (mtu != before) {
     logger_.Info("the host's link has changed, so the MTU of pods is now %d instead of %d", mtu,
                  before);
@@ -100,6 +105,7 @@ absl::Status HostFollower::Refresh() {
 absl::Status HostFollower::RestoreSysctls() {
   std::vector<NodeNamespace::Sysctl> wanted = node_->HostSysctls();
   for (const std::string& link : outward_links_) {
+    if (node_->LayoutOf(IpFamily::kIpv4) == nullptr) break;  // IPv6 has one setting for all links.
     wanted.push_back({absl::StrCat("ipv4/conf/", link, "/forwarding"), "1"});
   }
   absl::Status result;

@@ -29,17 +29,18 @@ bool IsSkiffLink(const std::string& name) {
 
 std::string AcceptCommand(const NftChainName& chain, const std::string& direction) {
   // iptables names its table and chains so, and manages them in its own way.
-  if (chain.family == "ip" && chain.table == "filter" &&
+  if (chain.family != "inet" && chain.table == "filter" &&
       (chain.chain == "FORWARD" || chain.chain == "INPUT")) {
-    return absl::StrCat("iptables -I ", chain.chain, " -", direction, " skiff+ -j ACCEPT");
+    return absl::StrCat(chain.family, "tables -I ", chain.chain, " -", direction,
+                        " skiff+ -j ACCEPT");
   }
   return absl::StrCat("nft insert rule ", chain.family, " ", chain.table, " ", chain.chain, " ",
                       direction, "ifname '\"skiff*\"' accept");
 }
 
-NetworkFinding CheckHook(NetlinkSocket* netfilter, NftHook hook, const std::string& name,
-                         const std::string& loss) {
-  const auto chains = ListDroppingChains(netfilter, hook);
+NetworkFinding CheckHook(NetlinkSocket* netfilter, IpFamily family, NftHook hook,
+                         const std::string& name, const std::string& loss) {
+  const auto chains = ListDroppingChains(netfilter, hook, family);
   if (!chains.ok()) return {name, false, std::string(chains.status().message()), "run as root"};
   std::vector<std::string> names;
   std::vector<std::string> commands;
@@ -76,7 +77,8 @@ absl::Status TryNat(const NetworkNamespace& scratch) {
   NftBatch batch("check");
   batch.ResetTable();
   batch.AddBaseChain("prerouting", "nat", NftHook::kPrerouting, 0);
-  batch.AddRule("prerouting", NftRule().DestinationIsLocal().Load({}).AppendRandom(2).Dnat(1));
+  batch.AddRule("prerouting",
+                NftRule().DestinationIsLocal().Load({}).AppendRandom(2).Dnat(Ip::V4(1)));
   batch.AddRule("prerouting", NftRule().RejectWithPortUnreachable());
   batch.AddBaseChain("postrouting", "nat", NftHook::kPostrouting, 0);
   batch.AddRule("postrouting", NftRule().WasDnatted().Masquerade());
@@ -85,7 +87,7 @@ absl::Status TryNat(const NetworkNamespace& scratch) {
 
 absl::Status TryVxlan(const NetworkNamespace& scratch) {
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open(scratch));
-  return routing.AddVxlan({kVxlanName, MacFor(1), 1, kVxlanPort, 0, 1450}, scratch);
+  return routing.AddVxlan({kVxlanName, MacFor(Ip::V4(1)), 1, kVxlanPort, Ip(), 1450}, scratch);
 }
 
 }  // namespace
@@ -93,8 +95,12 @@ absl::Status TryVxlan(const NetworkNamespace& scratch) {
 absl::StatusOr<HostNetwork> HostNetwork::Read(Rtnetlink* routing) {
   HostNetwork out;
   SKIFF_ASSIGN_OR_RETURN(out.links_, routing->Links());
-  SKIFF_ASSIGN_OR_RETURN(out.addresses_, routing->Addresses());
-  SKIFF_ASSIGN_OR_RETURN(out.routes_, routing->Routes());
+  for (const IpFamily family : {IpFamily::kIpv4, IpFamily::kIpv6}) {
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<LinkAddress> addresses, routing->Addresses(family));
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<Route> routes, routing->Routes(family));
+    out.addresses_.insert(out.addresses_.end(), addresses.begin(), addresses.end());
+    out.routes_.insert(out.routes_.end(), routes.begin(), routes.end());
+  }
   return out;
 }
 
@@ -110,23 +116,23 @@ std::string HostNetwork::NameOf(int link) const {
   return "";
 }
 
-absl::StatusOr<Link> HostNetwork::LinkWith(uint32_t address) const {
+absl::StatusOr<Link> HostNetwork::LinkWith(const Ip& address) const {
   for (const LinkAddress& assigned : addresses_) {
     for (const Link& link : links_) {
       if (assigned.address == address && assigned.link == link.index) return link;
     }
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("node address ", FormatIpv4(address),
+      absl::StrCat("node address ", address.ToString(),
                    ": no link of this machine has it; choose one that `ip address` lists"));
 }
 
-bool HostNetwork::HasAddressIn(const Subnet& range) const {
+bool HostNetwork::HasAddressIn(const IpPrefix& range) const {
   return std::any_of(addresses_.begin(), addresses_.end(),
                      [&](const LinkAddress& one) { return range.Contains(one.address); });
 }
 
-std::string HostNetwork::ForeignUseOf(const Subnet& range) const {
+std::string HostNetwork::ForeignUseOf(const IpPrefix& range) const {
   for (const Route& route : routes_) {
     const std::string link = NameOf(route.link);
     if (route.destination.length >= kShortestSpecificRoute && route.destination.Overlaps(range) &&
@@ -136,30 +142,33 @@ std::string HostNetwork::ForeignUseOf(const Subnet& range) const {
   }
   std::ifstream resolvers("/etc/resolv.conf");
   for (std::string word, previous; resolvers >> word; previous = word) {
-    if (previous == "nameserver" && range.Contains(ParseIpv4(word).value_or(0))) {
+    if (previous == "nameserver" && range.Contains(Ip::Parse(word).value_or(Ip()))) {
       return absl::StrCat("the host's name server ", word);
     }
   }
   return "";
 }
 
-std::set<uint32_t> HostNetwork::OtherNodesRouting(const Subnet& range,
-                                                  const std::string& own_link) const {
-  std::set<uint32_t> found;
+std::set<Ip> HostNetwork::OtherNodesRouting(const IpPrefix& range,
+                                            const std::string& own_link) const {
+  std::set<Ip> found;
   for (const Route& route : routes_) {
     const std::string link = NameOf(route.link);
     if (!route.destination.Overlaps(range) || !IsSkiffLink(link) || link == own_link) continue;
     for (const LinkAddress& assigned : addresses_) {
-      if (assigned.link == route.link) found.insert(assigned.address);
+      if (assigned.link == route.link && assigned.stable &&
+          assigned.address.family() == range.family()) {
+        found.insert(assigned.address);
+      }
     }
   }
   return found;
 }
 
-std::optional<Link> HostNetwork::DefaultLink() const {
+std::optional<Link> HostNetwork::DefaultLink(IpFamily family) const {
   const Route* best = nullptr;
   for (const Route& route : routes_) {
-    if (route.destination.length != 0 || route.link == 0) continue;
+    if (route.destination != IpPrefix::All(family) || route.link == 0) continue;
     if (best == nullptr || route.metric < best->metric) best = &route;
   }
   for (const Link& link : links_) {
@@ -168,38 +177,47 @@ std::optional<Link> HostNetwork::DefaultLink() const {
   return std::nullopt;
 }
 
-std::optional<int> HostNetwork::PodMtu(uint32_t underlay) const {
-  if (underlay == 0) {
-    const std::optional<Link> link = DefaultLink();
+std::optional<int> HostNetwork::PodMtu(const Ip& underlay, IpFamily family) const {
+  if (underlay.IsUnspecified()) {
+    const std::optional<Link> link = DefaultLink(family);
     return link ? std::optional(std::min(link->mtu, kEthernetMtu)) : std::nullopt;
   }
   const absl::StatusOr<Link> link = LinkWith(underlay);
   if (!link.ok()) return std::nullopt;
-  return std::max(std::min(link->mtu, kJumboMtu) - kVxlanOverhead, kSmallestIpv4Mtu);
+  const int overhead = underlay.is_v6() ? kVxlanOverIpv6Overhead : kVxlanOverhead;
+  return std::max(std::min(link->mtu, kJumboMtu) - overhead, kSmallestIpv4Mtu);
 }
 
-uint32_t HostNetwork::MainAddress() const {
-  uint32_t any = 0;
+Ip HostNetwork::MainAddress(IpFamily family, const Ip& beside) const {
+  const int preferred_link = LinkWith(beside).value_or(Link()).index;
+  Ip best = Ip::Any(family);
+  int best_rank = 0;
   for (const LinkAddress& assigned : addresses_) {
-    if (kLoopbackSubnet.Contains(assigned.address) || IsSkiffLink(NameOf(assigned.link))) continue;
-    for (const Route& route : routes_) {
-      if (route.destination.length == 0 && route.link == assigned.link) return assigned.address;
+    if (assigned.address.family() != family || !assigned.stable || assigned.address.IsLoopback() ||
+        IsSkiffLink(NameOf(assigned.link))) {
+      continue;
     }
-    if (any == 0) any = assigned.address;
+    const bool has_default = std::any_of(routes_.begin(), routes_.end(), [&](const Route& route) {
+      return route.destination == IpPrefix::All(family) && route.link == assigned.link;
+    });
+    const int rank = assigned.link == preferred_link ? 3 : has_default ? 2 : 1;
+    if (rank <= best_rank) continue;
+    best = assigned.address;
+    best_rank = rank;
   }
-  return any;
+  return best;
 }
 
-std::vector<NetworkFinding> CheckFirewall() {
+std::vector<NetworkFinding> CheckFirewall(IpFamily family) {
   auto netfilter = NetlinkSocket::Open(NETLINK_NETFILTER);
   if (!netfilter.ok()) {
     return {{"firewall", false, std::string(netfilter.status().message()),
              "use a kernel with nftables"}};
   }
-  return {CheckHook(&*netfilter, NftHook::kForward, "firewall FORWARD",
+  return {CheckHook(&*netfilter, family, NftHook::kForward, "firewall FORWARD",
                     "pods, Services and DNS work, but pods reach nothing beyond this machine and "
                     "other machines do not reach node ports"),
-          CheckHook(&*netfilter, NftHook::kInput, "firewall INPUT",
+          CheckHook(&*netfilter, family, NftHook::kInput, "firewall INPUT",
                     absl::StrCat("pods do not reach the host or hostNetwork pods, and the overlay "
                                  "needs UDP port ",
                                  kVxlanPort, " open to the other nodes"))};

@@ -19,23 +19,23 @@ class HostNetwork {
   static absl::StatusOr<HostNetwork> Read();
 
   // The link that has that address. kInvalidArgument: none has.
-  absl::StatusOr<Link> LinkWith(uint32_t address) const;
-  bool HasAddressIn(const Subnet& range) const;
+  absl::StatusOr<Link> LinkWith(const Ip& address) const;
+  bool HasAddressIn(const IpPrefix& range) const;
   // Describes a route or a name server of the host, other than Skiff's own, that lies in `range` or
   // covers it. Empty if there is none. Default routes do not count.
-  std::string ForeignUseOf(const Subnet& range) const;
+  std::string ForeignUseOf(const IpPrefix& range) const;
   // Returns the host addresses of the Skiff nodes to which a route to `range` leads, except for the
   // node with the link `own_link`.
-  std::set<uint32_t> OtherNodesRouting(const Subnet& range, const std::string& own_link) const;
-  // Returns the link of the default route with the lowest metric, if there is one.
-  std::optional<Link> DefaultLink() const;
+  std::set<Ip> OtherNodesRouting(const IpPrefix& range, const std::string& own_link) const;
+  // Returns the link of the family's default route with the lowest metric, if there is one.
+  std::optional<Link> DefaultLink(IpFamily family = IpFamily::kIpv4) const;
   // Returns the MTU for pods: that of the link with the address `underlay` less the overlay's
-  // headers, or, if `underlay` is 0, that of the default link up to 1500. Returns nothing if there
-  // is no such link.
-  std::optional<int> PodMtu(uint32_t underlay) const;
-  // The address of the link with the default route, or else any that is neither Skiff's nor
-  // loopback. 0 if there is none.
-  uint32_t MainAddress() const;
+  // headers, or, without an underlay, that of the family's default link up to 1500. Returns nothing
+  // if there is no such link.
+  std::optional<int> PodMtu(const Ip& underlay, IpFamily family) const;
+  // Returns an address of the link that has `beside`, or else of the link with the default route,
+  // or else any that is neither Skiff's nor loopback. Unspecified if the family has none.
+  Ip MainAddress(IpFamily family = IpFamily::kIpv4, const Ip& beside = {}) const;
 
  private:
   std::string NameOf(int link) const;
@@ -53,7 +53,7 @@ struct NetworkFinding {
 };
 
 // Finds firewall chains that drop traffic by default, and names the rules that let Skiff's pass.
-std::vector<NetworkFinding> CheckFirewall();
+std::vector<NetworkFinding> CheckFirewall(IpFamily family = IpFamily::kIpv4);
 // Tries nftables NAT and VXLAN in a scratch namespace, and checks the firewall. Needs root.
 std::vector<NetworkFinding> CheckHostNetwork();
 

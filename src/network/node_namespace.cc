@@ -14,6 +14,7 @@
 #include "base/fnv1a.h"
 #include "base/status.h"
 #include "network/host_inspection.h"
+#include "network/host_ipv6.h"
 #include "network/kernel/nftables.h"
 
 namespace skiff::network {
@@ -51,8 +52,10 @@ absl::Status RemoveByName(const std::string& name, const NetworkNamespace& host,
     NftBatch batch(table);
     batch.DeleteTable();
     result.Update(batch.Commit(&netfilter));
+    result.Update(DeleteNftTableIfPresent(&netfilter, table, IpFamily::kIpv6));
   }
-  result.Update(routing->DeleteMarkRule(MarkOf(name)));
+  result.Update(routing->DeleteMarkRule(MarkOf(name), IpFamily::kIpv4));
+  routing->DeleteMarkRule(MarkOf(name), IpFamily::kIpv6).IgnoreError();  // The kernel may lack it.
   result.Update(routing->DeleteLink(name));
   result.Update(NetworkNamespace::Unpin(PinPath(name)));
   unlink(OwnerPath(name).c_str());
@@ -86,6 +89,14 @@ absl::StatusOr<UniqueFd> ClaimName(const std::string& name, const std::string& s
     return ErrnoStatus(errno, absl::StrCat("write ", path));
   }
   return lock;
+}
+
+absl::Status CheckPodSubnetLength(const IpPrefix& pods) {
+  const auto [least, most] = pods.base.is_v6() ? std::pair(48, 126) : std::pair(16, 30);
+  if (pods.length >= least && pods.length <= most) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("subnet \"", pods.ToString(),
+                                                 "\": a node's pod subnet has a length of ", least,
+                                                 " to ", most));
 }
 
 }  // namespace
@@ -122,35 +133,43 @@ absl::Status RemoveNamespaceOf(const std::string& state_dir) {
   return RemoveByName(name, host, &host_routing);
 }
 
-NodeNamespace::NodeNamespace(NodeLayout layout, NetworkNamespace host, NetworkNamespace inside,
-                             Rtnetlink host_routing, Rtnetlink inside_routing)
-    : layout_(std::move(layout)),
-      name_(NamespaceName(layout_.state_dir)),
+NodeNamespace::NodeNamespace(std::vector<NodeLayout> layouts, NetworkNamespace host,
+                             NetworkNamespace inside, Rtnetlink host_routing,
+                             Rtnetlink inside_routing)
+    : layouts_(std::move(layouts)),
+      name_(NamespaceName(layout().state_dir)),
       host_(std::move(host)),
       inside_(std::move(inside)),
       host_routing_(std::move(host_routing)),
       inside_routing_(std::move(inside_routing)) {}
 
 absl::StatusOr<std::unique_ptr<NodeNamespace>> NodeNamespace::Open(NodeLayout layout) {
-  if (layout.pods.length < 16 || layout.pods.length > 30) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "subnet \"", layout.pods.ToString(), "\": a node's pod subnet has a length of 16 to 30"));
+  return Open(std::vector<NodeLayout>{std::move(layout)});
+}
+
+absl::StatusOr<std::unique_ptr<NodeNamespace>> NodeNamespace::Open(
+    std::vector<NodeLayout> layouts) {
+  const auto on_host = layouts.at(0).on_host;
+  for (NodeLayout& layout : layouts) {
+    SKIFF_RETURN_IF_ERROR(CheckPodSubnetLength(layout.pods));
+    if (layout.is_v6()) SKIFF_RETURN_IF_ERROR(CheckIpv6IsEnabled());
+    layout.on_host = nullptr;
   }
-  if (const auto on_host = std::exchange(layout.on_host, nullptr)) {
+  if (on_host) {
     absl::StatusOr<std::unique_ptr<NodeNamespace>> opened;
-    SKIFF_RETURN_IF_ERROR(on_host([&] { return (opened = Open(layout)).status(); }));
+    SKIFF_RETURN_IF_ERROR(on_host([&] { return (opened = Open(layouts)).status(); }));
     return opened;
   }
   SKIFF_ASSIGN_OR_RETURN(NetworkNamespace host, NetworkNamespace::Current());
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink host_routing, Rtnetlink::Open(host));
   RemoveAbandonedNamespaces(host, &host_routing);
-  const std::string name = NamespaceName(layout.state_dir);
-  SKIFF_ASSIGN_OR_RETURN(UniqueFd owner_lock, ClaimName(name, layout.state_dir));
+  const std::string name = NamespaceName(layouts[0].state_dir);
+  SKIFF_ASSIGN_OR_RETURN(UniqueFd owner_lock, ClaimName(name, layouts[0].state_dir));
   bool created = false;
   SKIFF_ASSIGN_OR_RETURN(NetworkNamespace inside,
                          NetworkNamespace::OpenPinned(PinPath(name), &created));
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink inside_routing, Rtnetlink::Open(inside));
-  std::unique_ptr<NodeNamespace> out(new NodeNamespace(std::move(layout), std::move(host),
+  std::unique_ptr<NodeNamespace> out(new NodeNamespace(std::move(layouts), std::move(host),
                                                        std::move(inside), std::move(host_routing),
                                                        std::move(inside_routing)));
   out->owner_lock_ = std::move(owner_lock);
@@ -166,34 +185,63 @@ absl::StatusOr<std::unique_ptr<NodeNamespace>> NodeNamespace::Open(NodeLayout la
 std::string NodeNamespace::overlay_table() const { return OverlayTableOf(name_); }
 uint32_t NodeNamespace::mark() const { return MarkOf(name_); }
 
-void NodeNamespace::SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet) {
-  layout_.underlay = underlay;
-  layout_.direct_subnet = direct_subnet;
+const NodeLayout* NodeNamespace::LayoutOf(IpFamily family) const {
+  for (const NodeLayout& layout : layouts_) {
+    if (layout.family() == family) return &layout;
+  }
+  return nullptr;
+}
+
+const NodeLayout& NodeNamespace::link_layout() const {
+  return layouts_.front().is_v6() ? layouts_.back() : layouts_.front();
+}
+
+void NodeNamespace::SetUnderlay(const std::vector<NodeLayout>& moved) {
+  for (size_t i = 0; i < layouts_.size(); ++i) {
+    layouts_[i].underlay = moved.at(i).underlay;
+    layouts_[i].other_address = moved[i].other_address;
+    layouts_[i].direct_subnet = moved[i].direct_subnet;
+  }
+}
+
+std::optional<int> NodeNamespace::PodMtuOn(const HostNetwork& host) const {
+  const std::optional<int> mtu = host.PodMtu(layout().underlay, link_layout().family());
+  // The kernel removes IPv6 from a link with a smaller MTU.
+  return mtu && LayoutOf(IpFamily::kIpv6) != nullptr ? std::max(*mtu, kSmallestIpv6Mtu) : mtu;
 }
 
 absl::Status NodeNamespace::InspectHost() {
   SKIFF_ASSIGN_OR_RETURN(const HostNetwork found, HostNetwork::Read(&host_routing_));
-  const auto holder = found.LinkWith(layout_.host_address());
-  if (created_ && holder.ok() && holder->name != name_ &&
-      absl::StartsWith(holder->name, kHostLinkPrefix)) {
-    std::string other = holder->name;
-    std::getline(std::ifstream(OwnerPath(holder->name)), other, '\0');
-    return absl::AlreadyExistsError(absl::StrCat(
-        "the pod subnet ", layout_.pods.ToString(), " of node ", layout_.node_name,
-        " is in use on this machine by the node at ", other,
-        "; stop that cluster with its pods, or create this one with another --cluster-cidr"));
+  for (const NodeLayout& layout : layouts_) {
+    const auto holder = found.LinkWith(layout.host_address());
+    if (created_ && holder.ok() && holder->name != name_ &&
+        absl::StartsWith(holder->name, kHostLinkPrefix)) {
+      std::string other = holder->name;
+      std::getline(std::ifstream(OwnerPath(holder->name)), other, '\0');
+      return absl::AlreadyExistsError(absl::StrCat(
+          "the pod subnet ", layout.pods.ToString(), " of node ", layout.node_name,
+          " is in use on this machine by the node at ", other,
+          "; stop that cluster with its pods, or create this one with another --cluster-cidr"));
+    }
+    // A route to the Service range must not cut the host off from addresses that it uses.
+    if (const std::string use = found.ForeignUseOf(layout.services); !use.empty()) {
+      unrouted_services_.insert(layout.family());
+      warnings_.push_back(
+          absl::StrCat("the Service range ", layout.services.ToString(), " overlaps ", use,
+                       ", so only pods reach ClusterIPs; to reach "
+                       "them from the host, create the cluster with --service-cidr"));
+    } else if (layout.primary) {
+      service_range_sharers_.merge(found.OtherNodesRouting(layout.services, name_));
+    }
   }
-  if (layout_.underlay != 0) SKIFF_RETURN_IF_ERROR(found.LinkWith(layout_.underlay).status());
-  mtu_ = found.PodMtu(layout_.underlay).value_or(kEthernetMtu);
-  // A route to the Service range must not cut the host off from addresses that it uses.
-  if (const std::string use = found.ForeignUseOf(layout_.services); !use.empty()) {
-    route_services_ = false;
-    warnings_.push_back(absl::StrCat("the Service range ", layout_.services.ToString(),
-                                     " overlaps ", use,
-                                     ", so only pods reach ClusterIPs; to reach "
-                                     "them from the host, create the cluster with --service-cidr"));
-  } else if (layout_.primary) {
-    service_range_sharers_ = found.OtherNodesRouting(layout_.services, name_);
+  const NodeLayout& own = link_layout();
+  if (own.has_underlay()) SKIFF_RETURN_IF_ERROR(found.LinkWith(own.underlay).status());
+  mtu_ = PodMtuOn(found).value_or(kEthernetMtu);
+  if (const int room = found.PodMtu(own.underlay, own.family()).value_or(mtu_); room < mtu_) {
+    warnings_.push_back(absl::StrCat(
+        "the host's link has room for pod packets of ", room, " bytes, but IPv6 needs ", mtu(),
+        ", so large packets to other machines may be lost; raise the link's MTU by ",
+        mtu() - room));
   }
   return absl::OkStatus();
 }
@@ -213,7 +261,19 @@ absl::Status NodeNamespace::SetSysctls() {
                                     {"ipv4/icmp_ratemask", "0"}}) {
     SKIFF_RETURN_IF_ERROR(inside_.SetSysctl(name, value));
   }
-  inside_.SetSysctl("ipv6/conf/default/disable_ipv6", "1").IgnoreError();  // IPv6 is optional.
+  if (LayoutOf(IpFamily::kIpv6) == nullptr) {
+    inside_.SetSysctl("ipv6/conf/default/disable_ipv6", "1").IgnoreError();  // IPv6 is optional.
+    return absl::OkStatus();
+  }
+  // Links get no generated link-local address, which would wait for duplicate address detection.
+  for (const auto& [name, value] : {std::pair{"ipv6/conf/default/addr_gen_mode", "1"},
+                                    {"ipv6/conf/default/accept_ra", "0"},
+                                    {"ipv6/conf/default/disable_ipv6", "0"},
+                                    {"ipv6/conf/lo/disable_ipv6", "0"},
+                                    {"ipv6/conf/all/forwarding", "1"},
+                                    {"ipv6/icmp/ratelimit", "0"}}) {
+    SKIFF_RETURN_IF_ERROR(inside_.SetSysctl(name, value));
+  }
   return absl::OkStatus();
 }
 
@@ -230,9 +290,9 @@ absl::Status NodeNamespace::EnsureUplink() {
     SKIFF_RETURN_IF_ERROR(host_routing_.DeleteLink(name_));
     SKIFF_RETURN_IF_ERROR(inside_routing_.DeleteLink(kUplinkName));
     if (inner.ok()) SKIFF_RETURN_IF_ERROR(inside_routing_.DeleteLink(kVxlanName));
-    SKIFF_RETURN_IF_ERROR(host_routing_.AddVeth({name_, MacFor(layout_.host_address())},
-                                                {kUplinkName, MacFor(layout_.router())}, inside_,
-                                                mtu_));
+    SKIFF_RETURN_IF_ERROR(host_routing_.AddVeth({name_, MacFor(link_layout().host_address())},
+                                                {kUplinkName, MacFor(link_layout().router())},
+                                                inside_, mtu_));
     outer = host_routing_.GetLink(name_);
     inner = inside_routing_.GetLink(kUplinkName);
   }
@@ -243,56 +303,86 @@ absl::Status NodeNamespace::EnsureUplink() {
   return absl::OkStatus();
 }
 
-absl::Status NodeNamespace::ConfigureInside() {
+absl::Status NodeNamespace::ConfigureInside(const NodeLayout& layout) {
   Rtnetlink& routing = inside_routing_;
   SKIFF_RETURN_IF_ERROR(routing.SetUp(kLoopbackIndex));
-  SKIFF_RETURN_IF_ERROR(routing.SetAddress(kLoopbackIndex, layout_.router()));
+  SKIFF_RETURN_IF_ERROR(routing.SetAddress(kLoopbackIndex, layout.router()));
   SKIFF_RETURN_IF_ERROR(
       inside_.SetSysctl(absl::StrCat("ipv4/conf/", kUplinkName, "/rp_filter"), "0"));
   SKIFF_RETURN_IF_ERROR(routing.SetUp(uplink_, mtu_));
-  SKIFF_RETURN_IF_ERROR(routing.SetRoute({.destination = layout_.pods}));
+  const Ip gateway = layout.is_v6() ? HostLinkLocal() : layout.host_address();
+  if (layout.is_v6()) {
+    SKIFF_RETURN_IF_ERROR(routing.SetAddress(uplink_, RouterLinkLocal()));
+    SKIFF_RETURN_IF_ERROR(
+        routing.SetNeighbour(uplink_, gateway, MacFor(link_layout().host_address())));
+  }
+  SKIFF_RETURN_IF_ERROR(routing.SetRoute({.destination = layout.pods}));
+  SKIFF_RETURN_IF_ERROR(routing.SetRoute(
+      {IpPrefix::Of(layout.host_address()), uplink_, layout.is_v6() ? gateway : Ip()}));
   SKIFF_RETURN_IF_ERROR(
-      routing.SetRoute({.destination = {layout_.host_address(), 32}, .link = uplink_}));
-  SKIFF_RETURN_IF_ERROR(routing.SetRoute({.destination = {layout_.returning_address(), 32},
-                                          .link = uplink_,
-                                          .gateway = layout_.host_address()}));
-  return routing.SetRoute({.link = uplink_, .gateway = layout_.host_address()});
+      routing.SetRoute({IpPrefix::Of(layout.returning_address()), uplink_, gateway}));
+  return routing.SetRoute({IpPrefix::All(layout.family()), uplink_, gateway});
 }
 
 std::vector<NodeNamespace::Sysctl> NodeNamespace::HostSysctls() const {
-  // Replies to egress traffic and requests to node ports arrive on the host's other links.
-  std::vector<Sysctl> all = {{"ipv4/ip_forward", "1"}};
-  // route_localnet lets connections to 127.0.0.1:NODEPORT leave through this link. It exposes
-  // nothing: the namespace at the other end forwards no packet to a loopback address.
-  for (const auto& [name, value] :
-       {std::pair{"forwarding", "1"}, {"rp_filter", "2"}, {"route_localnet", "1"}}) {
-    all.push_back({absl::StrCat("ipv4/conf/", name_, "/", name), value});
+  std::vector<Sysctl> all;
+  if (LayoutOf(IpFamily::kIpv4) != nullptr) {
+    // Replies to egress traffic and requests to node ports arrive on the host's other links.
+    all.push_back({"ipv4/ip_forward", "1"});
+    // route_localnet lets connections to 127.0.0.1:NODEPORT leave through this link. It exposes
+    // nothing: the namespace at the other end forwards no packet to a loopback address.
+    for (const auto& [name, value] :
+         {std::pair{"forwarding", "1"}, {"rp_filter", "2"}, {"route_localnet", "1"}}) {
+      all.push_back({absl::StrCat("ipv4/conf/", name_, "/", name), value});
+    }
+  }
+  if (LayoutOf(IpFamily::kIpv6) != nullptr) {
+    for (std::string& name : AcceptRaSettingsToRaise(host_)) all.push_back({std::move(name), "2"});
+    all.push_back({"ipv6/conf/all/forwarding", "1"});
+    for (const auto& [name, value] :
+         {std::pair{"accept_ra", "0"}, {"addr_gen_mode", "1"}, {"disable_ipv6", "0"}}) {
+      all.push_back({absl::StrCat("ipv6/conf/", name_, "/", name), value});
+    }
   }
   return all;
 }
 
-absl::Status NodeNamespace::ConfigureHost() {
-  for (const auto& [name, value] : HostSysctls()) {
-    SKIFF_RETURN_IF_ERROR(host_.SetSysctl(name, value));
-  }
-  host_.SetSysctl(absl::StrCat("ipv6/conf/", name_, "/disable_ipv6"), "1").IgnoreError();
-  SKIFF_RETURN_IF_ERROR(host_routing_.SetAddress(host_link_, layout_.host_address()));
+absl::Status NodeNamespace::ConfigureHost(const NodeLayout& layout) {
+  SKIFF_RETURN_IF_ERROR(host_routing_.SetAddress(host_link_, layout.host_address()));
   SKIFF_RETURN_IF_ERROR(host_routing_.SetUp(host_link_, mtu_));
+  const Ip gateway = layout.is_v6() ? RouterLinkLocal() : layout.router();
+  if (layout.is_v6()) {
+    SKIFF_RETURN_IF_ERROR(host_routing_.SetAddress(host_link_, HostLinkLocal()));
+    SKIFF_RETURN_IF_ERROR(
+        host_routing_.SetNeighbour(host_link_, gateway, MacFor(link_layout().router())));
+  }
   // With the link's index as the metric, routes of several nodes coexist and the oldest is used.
-  Route route{layout_.pods, host_link_, layout_.router(), layout_.host_address(),
+  Route route{layout.pods, host_link_, gateway, layout.host_address(),
               static_cast<uint32_t>(host_link_)};
   SKIFF_RETURN_IF_ERROR(host_routing_.SetRoute(route));
-  route.destination = layout_.services;
-  if (route_services_) SKIFF_RETURN_IF_ERROR(host_routing_.SetRoute(route));
+  route.destination = layout.services;
+  if (!unrouted_services_.contains(layout.family())) {
+    SKIFF_RETURN_IF_ERROR(host_routing_.SetRoute(route));
+  }
   route.table = mark();
   SKIFF_RETURN_IF_ERROR(host_routing_.SetRoute(route));
-  return host_routing_.SetMarkRule(mark());
+  return host_routing_.SetMarkRule(mark(), layout.family());
 }
 
 absl::Status NodeNamespace::Reconcile() {
   SKIFF_RETURN_IF_ERROR(EnsureUplink());
-  SKIFF_RETURN_IF_ERROR(ConfigureInside());
-  return ConfigureHost();
+  for (const NodeLayout& layout : layouts_) SKIFF_RETURN_IF_ERROR(ConfigureInside(layout));
+  if (LayoutOf(IpFamily::kIpv6) == nullptr) {
+    host_.SetSysctl(absl::StrCat("ipv6/conf/", name_, "/disable_ipv6"), "1").IgnoreError();
+  } else {
+    // The link has no IPv6 settings while its MTU is too small.
+    SKIFF_RETURN_IF_ERROR(host_routing_.SetUp(host_link_, mtu_));
+  }
+  for (const auto& [name, value] : HostSysctls()) {
+    SKIFF_RETURN_IF_ERROR(host_.SetSysctl(name, value));
+  }
+  for (const NodeLayout& layout : layouts_) SKIFF_RETURN_IF_ERROR(ConfigureHost(layout));
+  return absl::OkStatus();
 }
 
 absl::Status NodeNamespace::Remove() {

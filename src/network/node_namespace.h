@@ -16,6 +16,8 @@
 
 namespace skiff::network {
 
+class HostNetwork;
+
 // Returns the state directories of the nodes that have a namespace on this host.
 std::vector<std::string> StateDirsOfPinnedNamespaces();
 // Whether a process has the namespace of that node open.
@@ -33,18 +35,30 @@ class NodeNamespace {
   // Finds or creates the namespace. The calling thread's namespace is "the host". Also removes the
   // namespaces of nodes whose process and state directory are both gone.
   static absl::StatusOr<std::unique_ptr<NodeNamespace>> Open(NodeLayout layout);
+  // The same with one layout for each family, the primary family first.
+  static absl::StatusOr<std::unique_ptr<NodeNamespace>> Open(std::vector<NodeLayout> layouts);
 
   // Creates whatever is missing of the uplink, its addresses and its routes.
   absl::Status Reconcile();
   // Removes the namespace and everything that the node has added to the host. Idempotent.
   absl::Status Remove();
 
-  // Changes these two members of the layout, which only the caller's thread may read.
-  void SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet);
+  // Takes `underlay`, `other_address` and `direct_subnet` from `moved`, which has the same
+  // families. Only the caller's thread may read these members of the layouts.
+  void SetUnderlay(const std::vector<NodeLayout>& moved);
   // Sets the MTU of the links that are configured from now on.
   void SetMtu(int mtu) { mtu_ = mtu; }
 
-  const NodeLayout& layout() const { return layout_; }
+  // The layout of the primary family, and those of all. They stay at their addresses.
+  const NodeLayout& layout() const { return layouts_.front(); }
+  const std::vector<NodeLayout>& layouts() const { return layouts_; }
+  // Null if the node does not have that family.
+  const NodeLayout* LayoutOf(IpFamily family) const;
+  // The layout from which hardware addresses and the VNI are derived: that of IPv4, if there is
+  // one.
+  const NodeLayout& link_layout() const;
+  // Returns the MTU that pods should have on that host, or nothing while its link is missing.
+  std::optional<int> PodMtuOn(const HostNetwork& host) const;
   const NetworkNamespace& host() const { return host_; }
   const NetworkNamespace& inside() const { return inside_; }
   // The name of the host's end of the uplink, and of the node's nftables table on the host.
@@ -55,7 +69,7 @@ class NodeNamespace {
   uint32_t mark() const;
   // The MTU of pods.
   int mtu() const { return mtu_; }
-  // The settings that the node needs on the host.
+  // The settings that the node needs on the host, in the order in which to write them.
   std::vector<Sysctl> HostSysctls() const;
   // Whether Open has created the namespace.
   bool created() const { return created_; }
@@ -63,7 +77,7 @@ class NodeNamespace {
   const std::vector<std::string>& warnings() const { return warnings_; }
   // The host addresses of other nodes on this machine that Open found to use the Service range.
   // Empty unless this node is the primary one.
-  const std::set<uint32_t>& service_range_sharers() const { return service_range_sharers_; }
+  const std::set<Ip>& service_range_sharers() const { return service_range_sharers_; }
 
   Rtnetlink& host_routing() { return host_routing_; }
   Rtnetlink& inside_routing() { return inside_routing_; }
@@ -71,15 +85,15 @@ class NodeNamespace {
   int uplink() const { return uplink_; }
 
  private:
-  NodeNamespace(NodeLayout layout, NetworkNamespace host, NetworkNamespace inside,
+  NodeNamespace(std::vector<NodeLayout> layouts, NetworkNamespace host, NetworkNamespace inside,
                 Rtnetlink host_routing, Rtnetlink inside_routing);
   absl::Status SetSysctls();
   absl::Status InspectHost();
   absl::Status EnsureUplink();
-  absl::Status ConfigureInside();
-  absl::Status ConfigureHost();
+  absl::Status ConfigureInside(const NodeLayout& layout);
+  absl::Status ConfigureHost(const NodeLayout& layout);
 
-  NodeLayout layout_;
+  std::vector<NodeLayout> layouts_;
   const std::string name_;
   const NetworkNamespace host_;
   const NetworkNamespace inside_;
@@ -87,12 +101,12 @@ class NodeNamespace {
   Rtnetlink inside_routing_;
   UniqueFd owner_lock_;
   std::vector<std::string> warnings_;
-  std::set<uint32_t> service_range_sharers_;
+  std::set<Ip> service_range_sharers_;
   std::atomic<int> mtu_ = kEthernetMtu;
   int host_link_ = 0;
   int uplink_ = 0;
   bool created_ = false;
-  bool route_services_ = true;
+  std::set<IpFamily> unrouted_services_;  // The host gets no route to these Service ranges.
 };
 
 }  // namespace skiff::network

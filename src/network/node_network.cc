@@ -49,10 +49,9 @@ class NodeNetwork::Reconciler {
         inside_(std::move(inside)),
         events_(client, loop, "kubelet", "skiff-network", node->layout().node_name),
         balancers_(node, client, loop, &events_, logger),
-        tables_(node, &host_, &inside_),
-        proxy_(node, &tables_, client, loop, &events_, logger, [this] { OnProgrammed(); }),
+        proxy_(node, &host_, &inside_, client, loop, &events_, logger, [this] { OnProgrammed(); }),
         overlay_(node, &host_, client, loop, &events_, logger,
-                 [this](const std::set<Subnet>& pods) { return proxy_.AdmitDirectPeers(pods); }),
+                 [this](const std::set<IpPrefix>& pods) { return proxy_.AdmitDirectPeers(pods); }),
         policy_(node, pods, &inside_, client, loop, logger),
         follower_(node, pods, loop, logger,
                   [this](bool mtu_changed) { OnHostRefresh(mtu_changed); }),
@@ -77,13 +76,18 @@ class NodeNetwork::Reconciler {
                                   return ChangesNftTable(change, kNodeTable) ||
                                          ChangesNftTable(change, kPolicyTable);
                                 }));
+    std::vector<int> on_host = {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE,
+                                RTNLGRP_IPV4_RULE};
+    std::vector<int> inside = {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_NEIGH};
+    if (node_->LayoutOf(IpFamily::kIpv6) != nullptr) {
+      on_host.insert(on_host.end(), {RTNLGRP_IPV6_IFADDR, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_RULE});
+      inside.push_back(RTNLGRP_IPV6_ROUTE);
+    }
     SKIFF_RETURN_IF_ERROR(
-        Watch(node_->host(), NETLINK_ROUTE,
-              {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE},
-              node_->host_routing().port(),
+        Watch(node_->host(), NETLINK_ROUTE, on_host, node_->host_routing().port(),
               [this](const NetlinkReply& change) { return OnHostChange(change); }));
-    return Watch(node_->inside(), NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_NEIGH},
-                 node_->inside_routing().port(), [this](const NetlinkReply& change) {
+    return Watch(node_->inside(), NETLINK_ROUTE, inside, node_->inside_routing().port(),
+                 [this](const NetlinkReply& change) {
                    const int link = LinkOfNotification(change);
                    return RemovesSomething(change) && link != 0 &&
                           (link == node_->uplink() || link == overlay_.device()) &&
@@ -91,8 +95,8 @@ class NodeNetwork::Reconciler {
                  });
   }
 
-  void SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet) {
-    node_->SetUnderlay(underlay, direct_subnet);
+  void SetUnderlay(const std::vector<NodeLayout>& moved) {
+    node_->SetUnderlay(moved);
     policy_.Rebuild();
     proxy_.Resync();
     overlay_.Rebuild();
@@ -134,7 +138,7 @@ class NodeNetwork::Reconciler {
       proxy_.ResyncPods();
     }
     // A link that comes up gets the route to its subnet back, but not the direct routes.
-    if (change.type == RTM_NEWROUTE && node_->layout().direct_subnet &&
+    if (change.type == RTM_NEWROUTE && node_->link_layout().direct_subnet &&
         change.Fixed<rtmsg>().rtm_scope == RT_SCOPE_LINK) {
       overlay_.ScheduleSync();
     }
@@ -190,7 +194,6 @@ class NodeNetwork::Reconciler {
   NetlinkSocket inside_;
   client::EventRecorder events_;
   BalancerAgent balancers_;
-  ProxyTables tables_;
   ServiceProxy proxy_;
   Overlay overlay_;
   PolicyEnforcer policy_;
@@ -211,8 +214,14 @@ NodeNetwork::~NodeNetwork() { Stop(/*remove=*/false).IgnoreError(); }
 absl::StatusOr<std::unique_ptr<NodeNetwork>> NodeNetwork::Open(NodeLayout layout,
                                                                client::Client* client,
                                                                UvExecutor* loop, Logger logger) {
+  return Open(std::vector<NodeLayout>{std::move(layout)}, client, loop, std::move(logger));
+}
+
+absl::StatusOr<std::unique_ptr<NodeNetwork>> NodeNetwork::Open(std::vector<NodeLayout> layouts,
+                                                               client::Client* client,
+                                                               UvExecutor* loop, Logger logger) {
   std::unique_ptr<NodeNetwork> out(new NodeNetwork(loop));
-  SKIFF_ASSIGN_OR_RETURN(out->node_, NodeNamespace::Open(std::move(layout)));
+  SKIFF_ASSIGN_OR_RETURN(out->node_, NodeNamespace::Open(std::move(layouts)));
   NodeNamespace* const node = out->node_.get();
   for (const std::string& warning : node->warnings()) logger.Warning("%s", warning);
   const auto start = [&]() -> absl::Status {
@@ -234,7 +243,7 @@ absl::StatusOr<std::unique_ptr<NodeNetwork>> NodeNetwork::Open(NodeLayout layout
 
 void NodeNetwork::AwaitServices() { reconciler_->first_sync().WaitForNotification(); }
 
-absl::Status NodeNetwork::AwaitPolicies(const std::string& pod_uid, uint32_t address) {
+absl::Status NodeNetwork::AwaitPolicies(const std::string& pod_uid, uint32_t number) {
   absl::Status result = absl::UnavailableError("the node's network has stopped");
   Notification done;
   // The wait ends when the callback is destroyed, whether it has run or not.
@@ -242,7 +251,7 @@ absl::Status NodeNetwork::AwaitPolicies(const std::string& pod_uid, uint32_t add
   loop_->Post([&, signal = std::move(signal)] {
     if (reconciler_ == nullptr) return;
     reconciler_->policy().Admit(
-        pod_uid, address, [&result, signal](absl::Status status) { result = std::move(status); });
+        pod_uid, number, [&result, signal](absl::Status status) { result = std::move(status); });
   });
   done.WaitForNotification();
   return result;
@@ -256,17 +265,17 @@ absl::Status NodeNetwork::Stop(bool remove) {
   return result;
 }
 
-absl::StatusOr<UniqueFd> NodeNetwork::BindForService(const std::string& service, int type,
-                                                     uint16_t port) {
-  const uint32_t router = node_->layout().router();
+absl::StatusOr<UniqueFd> NodeNetwork::BindForService(const std::string& service, IpFamily family,
+                                                     int type, uint16_t port) {
+  const Ip router = node_->LayoutOf(family)->router();
   SKIFF_ASSIGN_OR_RETURN(UniqueFd socket, node_->inside().Bind(type, router, port));
   RouteService(service, {router, port});
   return socket;
 }
 
-void NodeNetwork::SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet) {
+void NodeNetwork::SetUnderlay(const std::vector<NodeLayout>& moved) {
   RunOnLoop(loop_, [&] {
-    if (reconciler_ != nullptr) reconciler_->SetUnderlay(underlay, direct_subnet);
+    if (reconciler_ != nullptr) reconciler_->SetUnderlay(moved);
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/log.h"
 #include "base/uv_executor.h"
@@ -21,6 +22,10 @@ class NodeNetwork {
   static absl::StatusOr<std::unique_ptr<NodeNetwork>> Open(NodeLayout layout,
                                                            client::Client* client, UvExecutor* loop,
                                                            Logger logger);
+  // The same with one layout for each family, the primary family first.
+  static absl::StatusOr<std::unique_ptr<NodeNetwork>> Open(std::vector<NodeLayout> layouts,
+                                                           client::Client* client, UvExecutor* loop,
+                                                           Logger logger);
   ~NodeNetwork();
 
   // Waits until Services are programmed. Gives up after a moment if the API is not available.
@@ -30,11 +35,12 @@ class NodeNetwork {
 
   // Binds a socket of `type` inside the node's namespace, and sends the traffic of the Service
   // "NAMESPACE/NAME" to it. The socket is not listening yet. `port` is below 1024.
-  absl::StatusOr<UniqueFd> BindForService(const std::string& service, int type, uint16_t port);
-  // Sends the traffic of that Service to `backend`.
+  absl::StatusOr<UniqueFd> BindForService(const std::string& service, IpFamily family, int type,
+                                          uint16_t port);
+  // Sends the traffic of that Service to `backend`, in the backend's family.
   void RouteService(const std::string& service, Backend backend);
   // Moves the overlay, node ports and policies to another address of the machine.
-  void SetUnderlay(uint32_t underlay, std::optional<Subnet> direct_subnet);
+  void SetUnderlay(const std::vector<NodeLayout>& moved);
 
   PodLinks* pods() { return pods_.get(); }
   const NodeNamespace& node() const { return *node_; }
@@ -42,7 +48,7 @@ class NodeNetwork {
  private:
   class Reconciler;
   explicit NodeNetwork(UvExecutor* loop);
-  absl::Status AwaitPolicies(const std::string& pod_uid, uint32_t address);
+  absl::Status AwaitPolicies(const std::string& pod_uid, uint32_t number);
 
   UvExecutor* const loop_;
   std::unique_ptr<NodeNamespace> node_;

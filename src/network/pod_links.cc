@@ -21,6 +21,11 @@ constexpr char kPodInterface[] = "eth0";
 
 std::string PodLinkName(uint32_t number) { return absl::StrCat(kPodLinkPrefix, number); }
 
+uint32_t PodNumberCount(const NodeLayout& layout) {
+  return static_cast<uint32_t>(layout.returning_address().value() - layout.pods.base.value()) -
+         kFirstPodNumber;
+}
+
 }  // namespace
 
 PodLinks::PodLinks(const NodeNamespace* node, Rtnetlink routing)
@@ -51,8 +56,9 @@ absl::StatusOr<uint32_t> PodLinks::Lease(const std::string& pod_uid) {
   std::set<uint32_t> taken;
   for (const auto& [uid, number] : leases_) taken.insert(number);
   for (const auto& kept : kept_) taken.insert(kept.second);
-  const Subnet& subnet = node_->layout().pods;
-  const uint32_t count = ~subnet.mask() - kFirstPodNumber;
+  const NodeLayout& smallest = *std::ranges::min_element(node_->layouts(), {}, PodNumberCount);
+  const IpPrefix& subnet = smallest.pods;
+  const uint32_t count = PodNumberCount(smallest);
   for (uint32_t i = 0; i < count; ++i) {
     const uint32_t number = kFirstPodNumber + next_;
     next_ = (next_ + 1) % count;
@@ -102,7 +108,7 @@ absl::StatusOr<bool> PodLinks::KeepAddress(const std::string& pod_uid, const std
 
 absl::Status PodLinks::EnsurePair(uint32_t number, const NetworkNamespace& pod,
                                   Rtnetlink* pod_routing) {
-  const NodeLayout& layout = node_->layout();
+  const NodeLayout& layout = node_->link_layout();
   const VethEnd outer{PodLinkName(number), MacFor(layout.router())};
   const VethEnd inner{kPodInterface, MacFor(layout.pods.base + number)};
   absl::Status added = routing_.AddVeth(outer, inner, pod, node_->mtu());
@@ -128,7 +134,7 @@ absl::Status PodLinks::PassGate(const std::string& pod_uid, Rtnetlink* pod_routi
       return absl::OkStatus();
     }
   }
-  return gate_(pod_uid, node_->layout().pods.base + number);
+  return gate_(pod_uid, number);
 }
 
 absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t head_pid) {
@@ -138,7 +144,6 @@ absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t 
   const NodeLayout& layout = node_->layout();
   MutexLock lock(&mutex_);
   SKIFF_ASSIGN_OR_RETURN(const uint32_t number, Lease(pod_uid));
-  const uint32_t address = layout.pods.base + number;
   SKIFF_RETURN_IF_ERROR(EnsurePair(number, pod, &pod_routing));
   SKIFF_ASSIGN_OR_RETURN(const Link outer, routing_.GetLink(PodLinkName(number)));
   SKIFF_ASSIGN_OR_RETURN(const Link inner, pod_routing.GetLink(kPodInterface));
@@ -146,11 +151,40 @@ absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t 
   // The pair may be from an earlier run, when the host's link had another MTU.
   const int mtu = node_->mtu();
   SKIFF_RETURN_IF_ERROR(routing_.SetUp(outer.index, mtu));
-  SKIFF_RETURN_IF_ERROR(routing_.SetRoute({.destination = {address, 32}, .link = outer.index}));
-  SKIFF_RETURN_IF_ERROR(pod_routing.SetAddress(inner.index, address));
   SKIFF_RETURN_IF_ERROR(pod_routing.SetUp(inner.index, mtu));
-  SKIFF_RETURN_IF_ERROR(pod_routing.SetRoute({.link = inner.index, .gateway = layout.router()}));
-  return PodAddress{FormatIpv4(address), 32, FormatIpv4(layout.router())};
+  if (const NodeLayout* ipv4 = node_->LayoutOf(IpFamily::kIpv4)) {
+    const Ip address = ipv4->pods.base + number;
+    SKIFF_RETURN_IF_ERROR(routing_.SetRoute({IpPrefix::Of(address), outer.index}));
+    SKIFF_RETURN_IF_ERROR(pod_routing.SetAddress(inner.index, address));
+    SKIFF_RETURN_IF_ERROR(pod_routing.SetRoute({.link = inner.index, .gateway = ipv4->router()}));
+  }
+  SKIFF_RETURN_IF_ERROR(ConfigureIpv6(number, outer.index, inner.index, pod, &pod_routing));
+  PodAddress given{(layout.pods.base + number).ToString(), AddressBits(layout.family()),
+                   layout.router().ToString()};
+  if (node_->layouts().size() > 1)
+    given.secondary_ip = (node_->layouts()[1].pods.base + number).ToString();
+  return given;
+}
+
+// Both ends get permanent neighbour entries, so the first packet waits for nothing.
+absl::Status PodLinks::ConfigureIpv6(uint32_t number, int outer, int inner,
+                                     const NetworkNamespace& pod, Rtnetlink* pod_routing) {
+  const NodeLayout* const ipv6 = node_->LayoutOf(IpFamily::kIpv6);
+  if (ipv6 == nullptr) return absl::OkStatus();
+  const NodeLayout& link = node_->link_layout();
+  const Ip address = ipv6->pods.base + number;
+  SKIFF_RETURN_IF_ERROR(routing_.SetAddress(outer, RouterLinkLocal()));
+  SKIFF_RETURN_IF_ERROR(routing_.SetNeighbour(outer, address, MacFor(link.pods.base + number)));
+  SKIFF_RETURN_IF_ERROR(routing_.SetRoute({IpPrefix::Of(address), outer}));
+  if (!pod_routing->SetAddress(inner, address).ok()) {
+    // New namespaces start with IPv6 disabled if the kernel has ipv6.disable_ipv6=1.
+    for (const char* name : {"lo", kPodInterface}) {
+      SKIFF_RETURN_IF_ERROR(pod.SetSysctl(absl::StrCat("ipv6/conf/", name, "/disable_ipv6"), "0"));
+    }
+    SKIFF_RETURN_IF_ERROR(pod_routing->SetAddress(inner, address));
+  }
+  SKIFF_RETURN_IF_ERROR(pod_routing->SetNeighbour(inner, RouterLinkLocal(), MacFor(link.router())));
+  return pod_routing->SetRoute({IpPrefix::All(IpFamily::kIpv6), inner, RouterLinkLocal()});
 }
 
 absl::Status PodLinks::Release(const std::string& pod_uid) {
@@ -231,11 +265,9 @@ bool PodLinks::HasLease(const std::string& pod_uid) const {
   return leases_.contains(pod_uid);
 }
 
-std::map<std::string, uint32_t> PodLinks::Addresses() const {
+std::map<std::string, uint32_t> PodLinks::Numbers() const {
   MutexLock lock(&mutex_);
-  std::map<std::string, uint32_t> addresses = leases_;
-  for (auto& [uid, number] : addresses) number += node_->layout().pods.base;
-  return addresses;
+  return leases_;
 }
 
 absl::Status PodLinks::Remove() {

@@ -23,9 +23,9 @@ class PodLinks final : public PodNetwork {
   // `node` outlives the result.
   static absl::StatusOr<std::unique_ptr<PodLinks>> Open(const NodeNamespace* node);
 
-  // Attach calls `gate` with a pod's address before it creates the pod's link, and fails if that
+  // Attach calls `gate` with a pod's number before it creates the pod's link, and fails if that
   // does. The gate may block. Call before any Attach.
-  using Gate = std::function<absl::Status(const std::string& pod_uid, uint32_t address)>;
+  using Gate = std::function<absl::Status(const std::string& pod_uid, uint32_t number)>;
   void SetGate(Gate gate) { gate_ = std::move(gate); }
 
   // Also recreates a link that was deleted.
@@ -40,8 +40,9 @@ class PodLinks final : public PodNetwork {
   absl::Status UpdateMtu();
 
   bool HasLease(const std::string& pod_uid) const;
-  // The leased addresses, by pod UID.
-  std::map<std::string, uint32_t> Addresses() const;
+  // The leased numbers, by pod UID. In each family, a pod's address is the first address of the
+  // subnet plus its number.
+  std::map<std::string, uint32_t> Numbers() const;
   // Deletes every pod link and lease.
   absl::Status Remove();
 
@@ -61,6 +62,8 @@ class PodLinks final : public PodNetwork {
   absl::Status Release(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status EnsurePair(uint32_t number, const NetworkNamespace& pod, Rtnetlink* pod_routing)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status ConfigureIpv6(uint32_t number, int outer, int inner, const NetworkNamespace& pod,
+                             Rtnetlink* pod_routing) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status UpdateMtuOf(uint32_t number, const Attached& pod)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

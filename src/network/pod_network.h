@@ -16,6 +16,7 @@ struct PodAddress {
   std::string ip;
   int prefix_length = 24;
   std::string gateway;
+  std::string secondary_ip = {};  // In a dual-stack cluster, the address of the other family.
 };
 
 class PodNetwork {

@@ -20,9 +20,12 @@ ServiceRangeCheck::ServiceRangeCheck(const NodeNamespace* node, client::Client* 
 }
 
 void ServiceRangeCheck::Check() {
-  std::set<uint32_t> foreign = node_->service_range_sharers();
+  std::set<Ip> foreign = node_->service_range_sharers();
   for (const auto& [key, node] : nodes_.objects()) {
-    const auto pods = Subnet::Parse(node->As<corev1::Node>().spec().pod_cidr());
+    for (const std::string& text : node->As<corev1::Node>().spec().pod_cidrs()) {
+      if (const auto pods = IpPrefix::Parse(text); pods.ok()) foreign.erase(HostAddress(*pods));
+    }
+    const auto pods = IpPrefix::Parse(node->As<corev1::Node>().spec().pod_cidr());
     if (pods.ok()) foreign.erase(HostAddress(*pods));
   }
   nodes_.Stop();
@@ -30,7 +33,7 @@ void ServiceRangeCheck::Check() {
   logger_.Warning(
       "another cluster on this machine also uses the Service range %s; programs outside pods reach "
       "the ClusterIPs of the cluster that started first",
-      node_->layout().services.ToString());
+      node_->LayoutOf(foreign.begin()->family())->services.ToString());
 }
 
 }  // namespace skiff::network

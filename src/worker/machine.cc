@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 
 #include <fstream>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -13,6 +14,7 @@
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "network/host_inspection.h"
+#include "network/host_ipv6.h"
 #include "network/kernel/socket_mark.h"
 #include "network/vxlan/direct_routes.h"
 #include "runtime/linux/cgroup.h"
@@ -26,26 +28,30 @@ constexpr char kApiService[] = "default/kubernetes";
 constexpr char kDnsService[] = "kube-system/kube-dns";
 constexpr uint16_t kDnsListenPort = 53;
 
-// The file in a node's state directory that holds the subnet with which its network was set up.
+// The file in a node's state directory that holds the subnets with which its network was set up.
 std::string SubnetFile(const std::string& state_dir) { return state_dir + "/pod-subnet"; }
 
-std::optional<Subnet> ReadSubnet(const std::string& state_dir) {
+std::vector<IpPrefix> ReadSubnets(const std::string& state_dir) {
   std::string text;
   std::ifstream(SubnetFile(state_dir)) >> text;
-  const absl::StatusOr<Subnet> subnet = Subnet::Parse(text);
-  return subnet.ok() ? std::optional(*subnet) : std::nullopt;
+  return IpPrefix::ParseList(text).value_or(std::vector<IpPrefix>());
 }
 
-// Removes a network that was set up with a subnet that the node has lost.
-absl::Status RemoveNetworkOf(network::NodeLayout layout, const Subnet& lost) {
-  layout.pods = lost;
-  SKIFF_ASSIGN_OR_RETURN(const auto node, network::NodeNamespace::Open(std::move(layout)));
+// Removes a network that was set up with subnets that the node has lost.
+absl::Status RemoveNetworkOf(std::vector<network::NodeLayout> layouts,
+                             const std::vector<IpPrefix>& lost) {
+  for (network::NodeLayout& layout : layouts) {
+    for (const IpPrefix& subnet : lost) {
+      if (subnet.family() == layout.family()) layout.pods = subnet;
+    }
+  }
+  SKIFF_ASSIGN_OR_RETURN(const auto node, network::NodeNamespace::Open(std::move(layouts)));
   SKIFF_ASSIGN_OR_RETURN(const auto pods, network::PodLinks::Open(node.get()));
   SKIFF_RETURN_IF_ERROR(pods->Remove());
   return node->Remove();
 }
 
-absl::Status CheckRangeIsFree(const Subnet& range) {
+absl::Status CheckRangeIsFree(const IpPrefix& range) {
   SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());
   const std::string use = host.ForeignUseOf(range);
   if (use.empty()) return absl::OkStatus();
@@ -56,7 +62,15 @@ absl::Status CheckRangeIsFree(const Subnet& range) {
 
 // Direct routing only speeds traffic up, so a node that cannot use it starts with the overlay.
 absl::Status ChooseDirectSubnet(const Logger& logger, network::NodeLayout* layout) {
-  if (layout->underlay != 0) {
+  if (layout->is_v6() || layout->underlay.is_v6()) {
+    if (layout->primary) {
+      logger.Warning(
+          "%s pods use the overlay, because direct routing is for IPv4 pods on an IPv4 network",
+          FamilyName(layout->family()));
+    }
+    return absl::OkStatus();
+  }
+  if (layout->has_underlay()) {
     SKIFF_ASSIGN_OR_RETURN(layout->direct_subnet, network::LinkSubnetOf(layout->underlay));
   }
   if (!layout->direct_subnet && layout->primary) {
@@ -67,31 +81,70 @@ absl::Status ChooseDirectSubnet(const Logger& logger, network::NodeLayout* layou
   return absl::OkStatus();
 }
 
-}  // namespace
-
-uint32_t UnderlayAddressFor(const std::string& host) {
-  const uint32_t address = ParseIpv4(host).value_or(0);
-  if (host.empty() || host == "localhost" || host == "::1" || kLoopbackSubnet.Contains(address)) {
-    return 0;
+// Gives each layout its subnet among those that the node has leased.
+absl::Status AssignSubnets(const std::vector<IpPrefix>& leased,
+                           std::vector<network::NodeLayout>* layouts) {
+  for (size_t i = 0; i < layouts->size(); ++i) {
+    network::NodeLayout& layout = (*layouts)[i];
+    if (layout.cluster_pods.length == 0 && !leased.empty() && !leased[0].base.is_v6()) {
+      layout.cluster_pods = IpPrefix(leased[0].base, 16);
+    }
+    if (i >= leased.size() || !layout.cluster_pods.Contains(leased[i].base)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("option cluster_cidr: node ", layout.node_name, " has the pod subnet ",
+                       IpPrefix::FormatList(leased), " outside ", layout.cluster_pods.ToString(),
+                       "; the range is fixed when a cluster is created"));
+    }
+    layout.pods = leased[i];
   }
-  const auto machine = network::HostNetwork::Read();
-  if (!machine.ok()) return 0;
-  return machine->LinkWith(address).ok() ? address : machine->MainAddress();
+  return absl::OkStatus();
 }
 
-std::unique_ptr<network::AddressWatch> WatchServerAddress(const std::string& host, Logger logger) {
-  const uint32_t address = UnderlayAddressFor(host);
-  if (address == 0) return nullptr;
+void SetHostIps(const std::vector<network::NodeLayout>& layouts, node::NodeOptions* kubelet) {
+  kubelet->host_ip = layouts[0].node_address().ToString();
+  if (layouts.size() > 1) kubelet->secondary_host_ip = layouts[1].node_address().ToString();
+}
+
+void WarnAboutFirewall(const std::vector<network::NodeLayout>& layouts, const Logger& logger) {
+  std::set<std::string> reported;  // A chain of the family inet is found twice.
+  for (const network::NodeLayout& layout : layouts) {
+    for (const network::NetworkFinding& finding : network::CheckFirewall(layout.family())) {
+      if (finding.ok || !reported.insert(finding.detail).second) continue;
+      logger.Warning("%s; to allow it: %s", finding.detail, finding.remedy);
+    }
+  }
+}
+
+}  // namespace
+
+Ip UnderlayAddressFor(const std::string& host, const api::ClusterNetwork& cluster) {
+  const Ip address = Ip::Parse(host).value_or(Ip());
+  if (host.empty() || host == "localhost" || address.IsLoopback()) return {};
+  const auto machine = network::HostNetwork::Read();
+  if (!machine.ok()) return {};
+  if ((!address.is_v6() || cluster.HasIpv6()) && machine->LinkWith(address).ok()) return address;
+  const Ip ipv4 = machine->MainAddress();
+  const Ip ipv6 = machine->MainAddress(IpFamily::kIpv6);
+  if (!cluster.HasIpv6() || ipv6.IsUnspecified()) return ipv4;
+  // Workers join through an address of the primary family.
+  return cluster.IsIpv6Primary() || ipv4.IsUnspecified() ? ipv6 : ipv4;
+}
+
+std::unique_ptr<network::AddressWatch> WatchServerAddress(const std::string& host,
+                                                          const api::ClusterNetwork& cluster,
+                                                          Logger logger) {
+  const Ip address = UnderlayAddressFor(host, cluster);
+  if (address.IsUnspecified()) return nullptr;
   auto watch = network::AddressWatch::Start([address, logger, had = true]() mutable {
     const bool has = network::MachineHasAddress(address);
     if (std::exchange(had, has) == has) return true;
     if (has) {
-      logger.Warning("the server's address %s is back", FormatIpv4(address));
+      logger.Warning("the server's address %s is back", address.ToString());
     } else {
       logger.Error(
           "this machine no longer has the server's address %s, so other machines cannot reach the "
           "server or its pods there; restore the address, because a running server cannot move",
-          FormatIpv4(address));
+          address.ToString());
     }
     return true;
   });
@@ -109,10 +162,12 @@ Machine::~Machine() { Stop(/*remove=*/false).IgnoreError(); }
 
 absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   const int index = static_cast<int>(nodes_.size());
+  if (options_.network.HasIpv6()) SKIFF_RETURN_IF_ERROR(network::CheckIpv6IsEnabled());
   NodeParts& parts = nodes_.emplace_back();
   if (Rootless() && index == 0) {
     rootless_ = std::make_unique<RootlessHost>(
-        options_.data_dir, kubelet->default_runtime == "linux" && options_.underlay == 0);
+        options_.data_dir, kubelet->default_runtime == "linux" && options_.underlay.IsUnspecified(),
+        options_.network.HasIpv6());
     rootless_->ReportLimits(kubelet->name, options_.client, options_.kubelet_loop,
                             Logger(options_.sink, "rootless"));
   }
@@ -128,24 +183,21 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
     kubelet->host_ip = RootlessHost::HostAddress();
     if (rootless_->network() == nullptr) return absl::OkStatus();
   }
-  SKIFF_ASSIGN_OR_RETURN(const network::NodeLayout layout, Register(index, kubelet));
-  SKIFF_RETURN_IF_ERROR(OpenNetwork(index, layout, &parts));
+  SKIFF_ASSIGN_OR_RETURN(const Layouts layouts, Register(index, kubelet));
+  SKIFF_RETURN_IF_ERROR(OpenNetwork(index, layouts, &parts));
   SKIFF_RETURN_IF_ERROR(ServeDns(parts.network.get()));
   parts.network->AwaitServices();
   kubelet->networks["linux"] = parts.network->pods();
   if (rootless_ != nullptr) return absl::OkStatus();
-  kubelet->host_ip = FormatIpv4(layout.node_address());
+  SetHostIps(layouts, kubelet);
   if (index != 0) return absl::OkStatus();
-  network_loop_.Post(
-      [this, node = network::ingress::IngressNode{kubelet->name, kubelet->host_ip,
-                                                  kubelet->state_dir, options_.network.domain}] {
-        ingress_ = std::make_unique<network::ingress::IngressController>(
-            node, options_.client, &network_loop_, Logger(options_.sink, "ingress"));
-      });
-  for (const network::NetworkFinding& finding : network::CheckFirewall()) {
-    if (finding.ok) continue;
-    Logger(options_.sink, "network").Warning("%s; to allow it: %s", finding.detail, finding.remedy);
-  }
+  network_loop_.Post([this, node = network::ingress::IngressNode{
+                                kubelet->name, kubelet->host_ip, kubelet->state_dir,
+                                options_.network.domain, options_.network.HasIpv6()}] {
+    ingress_ = std::make_unique<network::ingress::IngressController>(
+        node, options_.client, &network_loop_, Logger(options_.sink, "ingress"));
+  });
+  WarnAboutFirewall(layouts, Logger(options_.sink, "network"));
   return absl::OkStatus();
 }
 
@@ -173,85 +225,112 @@ absl::Status Machine::OpenRuntimes(int index, const node::NodeOptions& kubelet, 
   return absl::OkStatus();
 }
 
-// Chooses the subnet for direct routing, and publishes it with the underlay address.
-absl::Status Machine::DescribeUnderlay(network::NodeLayout* layout,
-                                       node::NodeOptions* kubelet) const {
-  kubelet->annotations[api::kUnderlayAddressAnnotation] =
-      layout->underlay == 0 ? "" : FormatIpv4(layout->underlay);
-  if (options_.direct_routing) {
-    SKIFF_RETURN_IF_ERROR(ChooseDirectSubnet(Logger(options_.sink, "network"), layout));
+// Chooses the machine's address in the other family and the subnet for direct routing, and
+// publishes that subnet with the underlay address.
+absl::Status Machine::DescribeUnderlay(Layouts* layouts, node::NodeOptions* kubelet) const {
+  kubelet->annotations[api::kDirectRoutingAnnotation] = "";
+  for (network::NodeLayout& layout : *layouts) {
+    kubelet->annotations[api::kUnderlayAddressAnnotation] =
+        layout.has_underlay() ? layout.underlay.ToString() : "";
+    if (layout.has_underlay() && layout.underlay.family() != layout.family()) {
+      SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());
+      layout.other_address = host.MainAddress(layout.family(), layout.underlay);
+    }
+    if (!options_.direct_routing) continue;
+    SKIFF_RETURN_IF_ERROR(ChooseDirectSubnet(Logger(options_.sink, "network"), &layout));
+    if (layout.direct_subnet) {
+      kubelet->annotations[api::kDirectRoutingAnnotation] = layout.direct_subnet->ToString();
+    }
   }
-  kubelet->annotations[api::kDirectRoutingAnnotation] =
-      layout->direct_subnet ? layout->direct_subnet->ToString() : "";
   return absl::OkStatus();
 }
 
-absl::Status Machine::MoveTo(uint32_t underlay, node::NodeOptions* kubelet) {
+absl::Status Machine::MoveTo(const Ip& underlay, node::NodeOptions* kubelet) {
   network::NodeNetwork& node_network = *nodes_.at(0).network;
-  network::NodeLayout layout{.pods = node_network.node().layout().pods, .underlay = underlay};
-  SKIFF_RETURN_IF_ERROR(DescribeUnderlay(&layout, kubelet));
-  node_network.SetUnderlay(underlay, layout.direct_subnet);
-  kubelet->host_ip = FormatIpv4(layout.node_address());
+  Layouts layouts;
+  for (const network::NodeLayout& layout : node_network.node().layouts()) {
+    layouts.push_back({.pods = layout.pods, .underlay = underlay});
+  }
+  SKIFF_RETURN_IF_ERROR(DescribeUnderlay(&layouts, kubelet));
+  node_network.SetUnderlay(layouts);
+  SetHostIps(layouts, kubelet);
   RunOnLoop(&network_loop_, [&] { ingress_->SetNodeAddress(kubelet->host_ip); });
   return absl::OkStatus();
 }
 
-absl::StatusOr<network::NodeLayout> Machine::Register(int index, node::NodeOptions* kubelet) {
-  network::NodeLayout layout{.node_name = kubelet->name,
-                             .state_dir = kubelet->state_dir,
+// The layouts have their families, but no pod subnets yet.
+absl::StatusOr<Machine::Layouts> Machine::PlanLayouts(int index,
+                                                      const node::NodeOptions& kubelet) const {
+  network::NodeLayout layout{.node_name = kubelet.name,
+                             .state_dir = kubelet.state_dir,
                              .underlay = options_.underlay,
-                             .primary = index == 0};
+                             .primary = index == 0,
+                             .ipv6_routed = options_.ipv6_routed};
   if (rootless_ != nullptr) {
-    layout.underlay = 0;
+    layout.underlay = Ip();
+    layout.ipv6_routed = false;  // The carrier takes only its own link's addresses.
     layout.on_host = [host = rootless_->network()](auto work) { return host->Run(work); };
   }
-  SKIFF_ASSIGN_OR_RETURN(layout.services, Subnet::Parse(options_.network.service_cidr));
-  const absl::StatusOr<Subnet> configured = Subnet::Parse(options_.network.cluster_cidr);
-  std::optional<Subnet> previous = ReadSubnet(kubelet->state_dir);
-  std::optional<Subnet> preferred = previous;
-  if (!preferred && options_.preferred_range) {
-    preferred = Subnet{options_.preferred_range->base + (index << 8), 24};
+  SKIFF_ASSIGN_OR_RETURN(const auto services, IpPrefix::ParseList(options_.network.service_cidr));
+  SKIFF_ASSIGN_OR_RETURN(const auto pods, IpPrefix::ParseList(options_.network.cluster_cidr));
+  Layouts layouts(services.size(), layout);
+  for (size_t i = 0; i < layouts.size(); ++i) {
+    layouts[i].services = services[i];
+    layouts[i].pods = IpPrefix::All(services[i].family());
+    if (i < pods.size()) layouts[i].cluster_pods = pods[i];
+  }
+  return layouts;
+}
+
+absl::StatusOr<Machine::Layouts> Machine::Register(int index, node::NodeOptions* kubelet) {
+  SKIFF_ASSIGN_OR_RETURN(Layouts layouts, PlanLayouts(index, *kubelet));
+  std::vector<IpPrefix> previous = ReadSubnets(kubelet->state_dir);
+  std::vector<IpPrefix> preferred = previous;
+  if (preferred.empty() && options_.preferred_range) {
+    preferred.emplace_back(Subnet{options_.preferred_range->base + (index << 8), 24});
     // Version 0.1 used that subnet without recording it.
     if (access((kubelet->state_dir + "/leases").c_str(), F_OK) == 0) previous = preferred;
   }
-  if (configured.ok() && !previous) SKIFF_RETURN_IF_ERROR(CheckRangeIsFree(*configured));
+  for (const network::NodeLayout& layout : layouts) {
+    if (layout.cluster_pods.length == 0 || !previous.empty()) continue;
+    SKIFF_RETURN_IF_ERROR(CheckRangeIsFree(layout.cluster_pods));
+  }
 
   kubelet->labels[api::kPodNetworkLabel] = api::kPodNetworkLabelValue;
-  SKIFF_RETURN_IF_ERROR(DescribeUnderlay(&layout, kubelet));
+  SKIFF_RETURN_IF_ERROR(DescribeUnderlay(&layouts, kubelet));
   auto& annotations = kubelet->annotations;
-  if (preferred) annotations[api::kPreferredPodCidrAnnotation] = preferred->ToString();
+  if (!preferred.empty()) {
+    annotations[api::kPreferredPodCidrAnnotation] = IpPrefix::FormatList(preferred);
+  }
   corev1::Node node;
   node.mutable_metadata()->set_name(kubelet->name);
   node::DescribeMachine(*kubelet, network_loop_.clock().Now(), &node);
   node.mutable_status()->clear_addresses();  // The kubelet reports them once it has a network.
-  SKIFF_ASSIGN_OR_RETURN(layout.pods,
-                         LeasePodSubnet(node, previous, options_.client, &network_loop_));
-  annotations[api::kPreferredPodCidrAnnotation] = layout.pods.ToString();
-  layout.cluster_pods = configured.value_or(Subnet{layout.pods.base & 0xffff0000, 16});
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<IpPrefix> leased,
+                         LeasePodSubnets(node, previous, options_.client, &network_loop_));
+  const std::string text = IpPrefix::FormatList(leased);
+  annotations[api::kPreferredPodCidrAnnotation] = text;
+  SKIFF_RETURN_IF_ERROR(AssignSubnets(leased, &layouts));
 
-  if (configured.ok() && !configured->Contains(layout.pods.base)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "option cluster_cidr: node ", kubelet->name, " has the pod subnet ", layout.pods.ToString(),
-        " outside ", configured->ToString(), "; the range is fixed when a cluster is created"));
-  }
-  if (previous == layout.pods) return layout;
-  // A range that this machine has chosen itself is the best that it has.
-  if (!options_.preferred_range || !options_.preferred_range->Contains(layout.pods.base)) {
+  if (previous == leased) return layouts;
+  for (const network::NodeLayout& layout : layouts) {
+    // A range that this machine has chosen itself is the best that it has.
+    if (options_.preferred_range && layout.pods.Overlaps(*options_.preferred_range)) continue;
     SKIFF_RETURN_IF_ERROR(CheckRangeIsFree(layout.pods));
   }
-  if (previous) SKIFF_RETURN_IF_ERROR(RemoveNetworkOf(layout, *previous));
-  if (!(std::ofstream(SubnetFile(kubelet->state_dir)) << layout.pods.ToString() << std::flush)) {
+  if (!previous.empty()) SKIFF_RETURN_IF_ERROR(RemoveNetworkOf(layouts, previous));
+  if (!(std::ofstream(SubnetFile(kubelet->state_dir)) << text << std::flush)) {
     return ErrnoStatus(errno, absl::StrCat("write ", SubnetFile(kubelet->state_dir)));
   }
-  return layout;
+  return layouts;
 }
 
-absl::Status Machine::OpenNetwork(int index, const network::NodeLayout& layout, NodeParts* parts) {
-  const Logger logger(options_.sink, layout.node_name);
+absl::Status Machine::OpenNetwork(int index, const Layouts& layouts, NodeParts* parts) {
+  const Logger logger(options_.sink, layouts[0].node_name);
   SKIFF_RETURN_IF_ERROR(network::RemoveLegacyBridge(
       absl::StrFormat("s%05xn%d", Fnv1a(options_.data_dir) & 0xfffff, index)));
   SKIFF_ASSIGN_OR_RETURN(
-      parts->network, network::NodeNetwork::Open(layout, options_.client, &network_loop_, logger));
+      parts->network, network::NodeNetwork::Open(layouts, options_.client, &network_loop_, logger));
   // Running pods may be attached to a bridge of version 0.1, or to a namespace that has ended.
   network::PodLinks* const links = parts->network->pods();
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::PodState> pods, parts->containers->List());
@@ -275,10 +354,12 @@ absl::Status Machine::OpenNetwork(int index, const network::NodeLayout& layout, 
 }
 
 absl::Status Machine::ServeDns(network::NodeNetwork* network) {
+  // Like the Service `kubernetes`, that of cluster DNS has the primary family only.
+  const IpFamily family = network->node().layout().family();
   SKIFF_ASSIGN_OR_RETURN(UniqueFd udp,
-                         network->BindForService(kDnsService, SOCK_DGRAM, kDnsListenPort));
+                         network->BindForService(kDnsService, family, SOCK_DGRAM, kDnsListenPort));
   SKIFF_ASSIGN_OR_RETURN(UniqueFd tcp,
-                         network->BindForService(kDnsService, SOCK_STREAM, kDnsListenPort));
+                         network->BindForService(kDnsService, family, SOCK_STREAM, kDnsListenPort));
   absl::Status status;
   RunOnLoop(&network_loop_, [&] { status = dns_.Serve(std::move(udp), std::move(tcp)); });
   return status;
@@ -290,7 +371,8 @@ absl::StatusOr<std::vector<UniqueFd>> Machine::BindApi() {
     if (parts.network == nullptr) continue;
     SKIFF_ASSIGN_OR_RETURN(
         sockets.emplace_back(),
-        parts.network->BindForService(kApiService, SOCK_STREAM, api::kApiServicePort));
+        parts.network->BindForService(kApiService, parts.network->node().layout().family(),
+                                      SOCK_STREAM, api::kApiServicePort));
   }
   return sockets;
 }
@@ -317,7 +399,7 @@ absl::Status Machine::Stop(bool remove) {
   RunOnLoop(&network_loop_, [this] { dns_.Stop(); });
   RunOnLoop(&network_loop_, [this] { ingress_.reset(); });
   // With an underlay, the network also carries node ports to the pods of other machines.
-  remove = remove || (options_.underlay == 0 && !HasPods());
+  remove = remove || (options_.underlay.IsUnspecified() && !HasPods());
   absl::Status result;
   for (NodeParts& parts : nodes_) {
     if (parts.network != nullptr) result.Update(parts.network->Stop(/*remove=*/false));

@@ -28,9 +28,10 @@ struct MachineOptions {
   api::ClusterNetwork network;
   // The range in which new nodes ask for their subnets. The cluster's own range takes precedence.
   std::optional<Subnet> preferred_range;
-  // The address at which other machines reach this one, or 0 if the cluster is local to it.
-  uint32_t underlay = 0;
+  // The address at which other machines reach this one. Unspecified if the cluster is local to it.
+  Ip underlay;
   bool direct_routing = false;
+  bool ipv6_routed = false;
   int64_t pod_max_pids = 0;                        // As ClusterOptions::pod_max_pids.
   std::map<std::string, std::string> process_env;  // As ClusterOptions::process_env.
 
@@ -42,12 +43,15 @@ struct MachineOptions {
 };
 
 // The machine's address for a server that others reach at `host`: that address if the machine has
-// it, 0 if it is a loopback address or empty, and otherwise the machine's main address.
-uint32_t UnderlayAddressFor(const std::string& host);
+// it, unspecified if it is a loopback address or empty, and otherwise the machine's main address.
+// The result is an IPv6 address only if the cluster has that family.
+Ip UnderlayAddressFor(const std::string& host, const api::ClusterNetwork& cluster);
 
 // Logs when the machine loses or regains the address of a server that others reach at `host`.
 // Returns null if the server has no such address, or if it cannot be watched.
-std::unique_ptr<network::AddressWatch> WatchServerAddress(const std::string& host, Logger logger);
+std::unique_ptr<network::AddressWatch> WatchServerAddress(const std::string& host,
+                                                          const api::ClusterNetwork& cluster,
+                                                          Logger logger);
 
 class Machine {
  public:
@@ -66,7 +70,7 @@ class Machine {
 
   // Moves the network of a machine with one node to the address `underlay`, and updates the address
   // and the annotations in `kubelet`, which AddNode has filled.
-  absl::Status MoveTo(uint32_t underlay, node::NodeOptions* kubelet);
+  absl::Status MoveTo(const Ip& underlay, node::NodeOptions* kubelet);
 
   // Call after the kubelets have stopped and before their loop does. The networks stay in the
   // kernel, unless `remove` is set or they serve no pod. Idempotent.
@@ -79,10 +83,12 @@ class Machine {
     std::unique_ptr<runtime::SandboxRuntime> processes;
     std::unique_ptr<network::NodeNetwork> network;
   };
-  absl::StatusOr<network::NodeLayout> Register(int index, node::NodeOptions* kubelet);
-  absl::Status DescribeUnderlay(network::NodeLayout* layout, node::NodeOptions* kubelet) const;
+  using Layouts = std::vector<network::NodeLayout>;  // The primary family first.
+  absl::StatusOr<Layouts> PlanLayouts(int index, const node::NodeOptions& kubelet) const;
+  absl::StatusOr<Layouts> Register(int index, node::NodeOptions* kubelet);
+  absl::Status DescribeUnderlay(Layouts* layouts, node::NodeOptions* kubelet) const;
   absl::Status OpenRuntimes(int index, const node::NodeOptions& kubelet, NodeParts* parts);
-  absl::Status OpenNetwork(int index, const network::NodeLayout& layout, NodeParts* parts);
+  absl::Status OpenNetwork(int index, const Layouts& layouts, NodeParts* parts);
   absl::Status ServeDns(network::NodeNetwork* network);
   bool HasPods() const;
 

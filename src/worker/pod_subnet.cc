@@ -1,6 +1,7 @@
 #include "worker/pod_subnet.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "api/node_network.h"
 #include "base/notification.h"
 #include "base/run_on_loop.h"
@@ -16,8 +17,9 @@ constexpr absl::Duration kRegisterRetry = absl::Milliseconds(200);
 // Lives on the loop.
 class SubnetLease {
  public:
-  SubnetLease(const corev1::Node& node, std::optional<Subnet> previous, client::Client* client,
-              Executor* loop, std::function<void(absl::StatusOr<Subnet>)> done)
+  SubnetLease(const corev1::Node& node, const std::vector<IpPrefix>& previous,
+              client::Client* client, Executor* loop,
+              std::function<void(absl::StatusOr<std::vector<IpPrefix>>)> done)
       : node_(node),
         client_(client),
         loop_(loop),
@@ -27,7 +29,7 @@ class SubnetLease {
     informer_.AddHandler([this](const api::ObjectPtr&, const api::ObjectPtr&) { Check(); });
     informer_.Start();
     After(kCutOffAfter, [this, previous] {
-      if (previous && !informer_.synced()) Finish(*previous);
+      if (!previous.empty() && !informer_.synced()) Finish(previous);
     });
     After(kLeaseDeadline, [this] {
       Finish(absl::DeadlineExceededError(absl::StrCat(
@@ -46,7 +48,7 @@ class SubnetLease {
     timers_.push_back(loop_->PostAfter(delay, std::move(task)));
   }
 
-  void Finish(absl::StatusOr<Subnet> result) {
+  void Finish(absl::StatusOr<std::vector<IpPrefix>> result) {
     if (done_) std::exchange(done_, nullptr)(std::move(result));
   }
 
@@ -55,8 +57,10 @@ class SubnetLease {
     const api::ObjectPtr stored = informer_.Get("/" + node_.metadata().name());
     if (stored == nullptr)
       return Write(client::Write::Create(std::make_unique<corev1::Node>(node_)));
-    const std::string& leased = stored->As<corev1::Node>().spec().pod_cidr();
-    if (!leased.empty()) return Finish(Subnet::Parse(leased));
+    const corev1::NodeSpec& spec = stored->As<corev1::Node>().spec();
+    const std::string leased =
+        spec.pod_cidrs_size() > 1 ? absl::StrJoin(spec.pod_cidrs(), ",") : spec.pod_cidr();
+    if (!leased.empty()) return Finish(IpPrefix::ParseList(leased));
     if (stored->meta().labels().count(api::kPodNetworkLabel) != 0) return;
     auto labelled = stored->CopyAs<corev1::Node>();
     labelled->mutable_metadata()->MergeFrom(node_.metadata());
@@ -85,7 +89,7 @@ class SubnetLease {
   const corev1::Node& node_;
   client::Client* const client_;
   Executor* const loop_;
-  std::function<void(absl::StatusOr<Subnet>)> done_;
+  std::function<void(absl::StatusOr<std::vector<IpPrefix>>)> done_;
   client::Informer informer_;
   std::vector<Executor::TimerId> timers_;
   bool writing_ = false;
@@ -94,14 +98,15 @@ class SubnetLease {
 
 }  // namespace
 
-absl::StatusOr<Subnet> LeasePodSubnet(const corev1::Node& node, std::optional<Subnet> previous,
-                                      client::Client* client, Executor* loop) {
-  absl::StatusOr<Subnet> result;
+absl::StatusOr<std::vector<IpPrefix>> LeasePodSubnets(const corev1::Node& node,
+                                                      const std::vector<IpPrefix>& previous,
+                                                      client::Client* client, Executor* loop) {
+  absl::StatusOr<std::vector<IpPrefix>> result;
   Notification done;
   std::unique_ptr<SubnetLease> lease;
   RunOnLoop(loop, [&] {
     lease = std::make_unique<SubnetLease>(node, previous, client, loop,
-                                          [&](absl::StatusOr<Subnet> leased) {
+                                          [&](absl::StatusOr<std::vector<IpPrefix>> leased) {
                                             result = std::move(leased);
                                             done.Notify();
                                           });

@@ -4,18 +4,19 @@
 #pragma once
 
 #include <memory>
-#include <optional>
+#include <vector>
 
-#include "base/ipv4.h"
+#include "base/ip_address.h"
 #include "client/client.h"
 
 namespace skiff::worker {
 
-// Returns the pod CIDR of the Node with the name of `node`, and creates the Node from `node` if it
-// does not exist. `previous` is the subnet that the node had when it last ran: if the API does not
-// answer within two seconds, that is the result, so that a node can restart while it is cut off.
-// kDeadlineExceeded: no lease came within 30 seconds. Other errors are those of the API.
-absl::StatusOr<Subnet> LeasePodSubnet(const corev1::Node& node, std::optional<Subnet> previous,
-                                      client::Client* client, Executor* loop);
+// Returns the pod CIDRs of the Node with the name of `node`, and creates the Node from `node` if it
+// does not exist. `previous` has the subnets that the node had when it last ran, if any: if the API
+// does not answer within two seconds, that is the result, so that a node can restart while it is
+// cut off. kDeadlineExceeded: no lease came within 30 seconds. Other errors are those of the API.
+absl::StatusOr<std::vector<IpPrefix>> LeasePodSubnets(const corev1::Node& node,
+                                                      const std::vector<IpPrefix>& previous,
+                                                      client::Client* client, Executor* loop);
 
 }  // namespace skiff::worker

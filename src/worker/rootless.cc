@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
-#include "base/ipv4.h"
+#include "base/ip_address.h"
 #include "base/list_directory.h"
 #include "network/host_inspection.h"
 #include "runtime/linux/records.h"
@@ -68,13 +68,13 @@ std::vector<runtime::CheckResult> CheckRootless() {
   return out;
 }
 
-RootlessHost::RootlessHost(const std::string& data_dir, bool want_network)
+RootlessHost::RootlessHost(const std::string& data_dir, bool want_network, bool ipv6)
     : user_(runtime::OpenUserNamespace().value_or(nullptr)),
       network_check_{kPodNetworkCheck, true, "", ""} {
   const std::string dir = data_dir + "/rootless-network";
   if (network_ = RootlessNetwork::Adopt(dir); network_ != nullptr) {
     user_ = network_->user_namespace();
-    if (const absl::Status connected = network_->Connect(); !connected.ok()) {
+    if (const absl::Status connected = network_->Connect(ipv6); !connected.ok()) {
       network_check_ = {
           kPodNetworkCheck, false,
           absl::StrCat("pods reach nothing outside the cluster (", connected.message(), ")"),
@@ -94,7 +94,7 @@ RootlessHost::RootlessHost(const std::string& data_dir, bool want_network)
     return;
   }
   auto created = RootlessNetwork::Create(dir, *user_);
-  const absl::Status connected = created.ok() ? (*created)->Connect() : created.status();
+  const absl::Status connected = created.ok() ? (*created)->Connect(ipv6) : created.status();
   if (connected.ok()) {
     network_ = *std::move(created);
     return;
@@ -105,8 +105,8 @@ RootlessHost::RootlessHost(const std::string& data_dir, bool want_network)
 
 std::string RootlessHost::HostAddress() {
   const auto host = network::HostNetwork::Read();
-  const uint32_t address = host.ok() ? host->MainAddress() : 0;
-  return address != 0 ? FormatIpv4(address) : "127.0.0.1";
+  const Ip address = host.ok() ? host->MainAddress() : Ip();
+  return address.IsUnspecified() ? "127.0.0.1" : address.ToString();
 }
 
 std::vector<MissingFeature> RootlessHost::MissingFeatures() const {

@@ -24,7 +24,7 @@ class RootlessHost {
  public:
   // Adopts the pod network in `data_dir`, or creates one if `want_network` is set and the host
   // allows it.
-  RootlessHost(const std::string& data_dir, bool want_network);
+  RootlessHost(const std::string& data_dir, bool want_network, bool ipv6);
 
   // Null if the host allows no user namespaces.
   const std::shared_ptr<const runtime::UserNamespace>& user_namespace() const { return user_; }

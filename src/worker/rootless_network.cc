@@ -46,14 +46,19 @@ std::vector<std::string> CarrierNames() {
 }
 
 // Neither forwards ports, and neither lets pods reach the host's loopback addresses.
-std::vector<std::string> CarrierCommand(const std::string& program, int64_t shim) {
+std::vector<std::string> CarrierCommand(const std::string& program, int64_t shim, bool ipv6) {
   const std::string pid = absl::StrCat(shim);
   if (absl::EndsWith(program, "/slirp4netns")) {
-    return {program, "--configure", "--mtu=65520", "--disable-host-loopback", pid, "tap0"};
+    std::vector<std::string> words = {program, "--configure", "--mtu=65520",
+                                      "--disable-host-loopback"};
+    if (ipv6) words.emplace_back("--enable-ipv6");
+    words.insert(words.end(), {pid, "tap0"});
+    return words;
   }
-  std::vector<std::string> words = {program,       "--foreground",         "--config-net",
-                                    "--ipv4-only", "--address=10.0.2.100", "--netmask=24",
-                                    "--no-map-gw", "--gateway=10.0.2.2",   "--ns-ifname=tap0"};
+  std::vector<std::string> words = {
+      program,        "--foreground", "--config-net",       "--address=10.0.2.100",
+      "--netmask=24", "--no-map-gw",  "--gateway=10.0.2.2", "--ns-ifname=tap0"};
+  if (!ipv6) words.emplace_back("--ipv4-only");
   for (const char* ports : {"-t", "-u", "-T", "-U"}) words.insert(words.end(), {ports, "none"});
   words.push_back(pid);
   return words;
@@ -132,11 +137,11 @@ absl::Status RootlessNetwork::Run(absl::FunctionRef<absl::Status()> work) const 
   return RunInNamespace(user_->fd.get(), network_.get(), mounts_.get(), work);
 }
 
-absl::Status RootlessNetwork::Connect() {
+absl::Status RootlessNetwork::Connect(bool ipv6) {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> programs, FindNetworkCarriers());
   std::vector<std::string> failures;
   for (const std::string& program : programs) {
-    const absl::Status started = StartCarrier(program);
+    const absl::Status started = StartCarrier(program, ipv6);
     if (started.ok()) return started;
     StopCarrier();
     failures.emplace_back(started.message());
@@ -144,7 +149,7 @@ absl::Status RootlessNetwork::Connect() {
   return absl::UnavailableError(absl::StrJoin(failures, "; "));
 }
 
-absl::Status RootlessNetwork::StartCarrier(const std::string& program) {
+absl::Status RootlessNetwork::StartCarrier(const std::string& program, bool ipv6) {
   const std::string log = dir_ + "/carrier.log";
   const std::string proc = absl::StrCat("/proc/", shim_, "/net/");
   // The carrier of a killed process takes a moment to end, and its link goes with it.
@@ -156,7 +161,7 @@ absl::Status RootlessNetwork::StartCarrier(const std::string& program) {
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd shim, runtime::LoadHead());
   UniqueFd theirs;
   SKIFF_RETURN_IF_ERROR(MakeSocketPair(&carrier_, &theirs));
-  std::vector<std::string> words = CarrierCommand(program, shim_);
+  std::vector<std::string> words = CarrierCommand(program, shim_, ipv6);
   words.insert(words.begin(), {"skiff-head", "guard", log});
   SKIFF_RETURN_IF_ERROR(runtime::RunHead(shim, words, theirs, theirs.get()).status());
   theirs.Reset();

@@ -34,7 +34,8 @@ class RootlessNetwork {
   ~RootlessNetwork();
 
   // Starts the first carrier that works. An error has what they printed.
-  absl::Status Connect();
+  // With `ipv6`, the carrier also takes IPv6 traffic.
+  absl::Status Connect(bool ipv6);
   // Runs `work` in the namespaces.
   absl::Status Run(absl::FunctionRef<absl::Status()> work) const;
   // Ends the shim, and with it the namespaces.
@@ -43,7 +44,7 @@ class RootlessNetwork {
   const std::shared_ptr<const runtime::UserNamespace>& user_namespace() const { return user_; }
 
  private:
-  absl::Status StartCarrier(const std::string& program);
+  absl::Status StartCarrier(const std::string& program, bool ipv6);
   void StopCarrier();
 
   std::string dir_;

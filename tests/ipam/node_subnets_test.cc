@@ -84,23 +84,23 @@ TEST_CASE("AFullRangeIsAnEventUntilANodeIsDeleted") {
 
 TEST_CASE("PeersAreReachedByTheirUnderlayOrTheirRouter") {
   network::NodeLayout own{.node_name = "own", .pods = *Subnet::Parse("10.8.0.0/24")};
-  own.underlay = *ParseIpv4("192.0.2.1");
+  own.underlay = *Ip::Parse("192.0.2.1");
   const auto nodes = Nodes({{"own", "10.8.0.0/24"},
                             {"here", "10.8.1.0/24", "", "192.0.2.1"},
                             {"there", "10.8.2.0/24", "", "192.0.2.2"},
                             {"stopped", "10.8.3.0/24", "", "192.0.2.1"},
                             {"twin", "10.8.0.0/24", "", "192.0.2.3"},
                             {"waiting"}});
-  const std::set<uint32_t> addresses = {own.underlay, *ParseIpv4("10.8.1.1")};
+  const std::set<Ip> addresses = {own.underlay, *Ip::Parse("10.8.1.1")};
   const network::OverlayPlan plan = network::PlanOverlay(nodes, own, addresses);
   Strings peers;
   for (const auto& [pods, peer] : plan.peers) {
-    peers.push_back(peer.name + " " + FormatIpv4(peer.endpoint));
+    peers.push_back(peer.name + " " + peer.endpoint.ToString());
   }
   CHECK(peers == Strings{"here 10.8.1.0", "there 192.0.2.2"});
   REQUIRE(plan.problems.size() == 1);
   CHECK_THAT(*plan.problems.begin(), Catch::Contains("twin shares its pod subnet"));
-  own.underlay = 0;
+  own.underlay = Ip();
   CHECK(network::PlanOverlay(nodes, own, addresses).problems.size() == 2);
 }
 

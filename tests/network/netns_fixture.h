@@ -155,7 +155,7 @@ class ScratchHost {
 
   NodeLayout Layout(const std::string& subnet = "10.99.7.0/24",
                     const std::string& name = "node-0") const {
-    return {name, absl::StrCat(dir_, "/", name), *Subnet::Parse(subnet), {0x0a600000, 16}};
+    return {name, absl::StrCat(dir_, "/", name), *Subnet::Parse(subnet), Subnet{0x0a600000, 16}};
   }
   TestNode Open(const NodeLayout& layout) const {
     auto space = NodeNamespace::Open(layout);

@@ -247,7 +247,7 @@ TEST_CASE("BadLayoutsAreNamed") {
   const ScratchHost host;
   CHECK(absl::IsInvalidArgument(NodeNamespace::Open(host.Layout("10.0.0.0/8")).status()));
   NodeLayout elsewhere = host.Layout();
-  elsewhere.underlay = *ParseIpv4("192.0.2.7");
+  elsewhere.underlay = *Ip::Parse("192.0.2.7");
   CHECK(absl::StrContains(NodeNamespace::Open(elsewhere).status().message(), "192.0.2.7"));
   CHECK(ScratchHost::LinkNames().empty());
 }

@@ -80,10 +80,10 @@ absl::Status CorrectInheritedPodCidr(const std::string& node_name, const std::st
       });
   // A Node with a finalizer would stay, marked for deletion.
   if (!stored.ok() || !(*stored)->meta().finalizers().empty()) return absl::OkStatus();
-  const auto inherited = Subnet::Parse((*stored)->As<corev1::Node>().spec().pod_cidr());
+  const auto inherited = IpPrefix::Parse((*stored)->As<corev1::Node>().spec().pod_cidr());
   if (!inherited.ok()) return absl::OkStatus();
   if (access((state_dir + "/leases").c_str(), F_OK) == 0) {
-    if (!legacy_subnet || *legacy_subnet == *inherited) return absl::OkStatus();
+    if (!legacy_subnet || IpPrefix(*legacy_subnet) == *inherited) return absl::OkStatus();
     return RecreateNode(**stored, legacy_subnet, client, loop);
   }
   SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());

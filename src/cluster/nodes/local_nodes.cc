@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "base/fnv1a.h"
+#include "base/ip_address.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
 #include "cluster/nodes/images.h"
@@ -21,24 +22,49 @@
 namespace skiff::cluster {
 namespace {
 
-int NodeSubnetsIn(const Subnet& range) { return 1 << (24 - range.length); }
+int NodeSubnetLength(const IpPrefix& range) { return range.base.is_v6() ? 64 : 24; }
 
-// Of simulated pods, which no machine's links know.
+int NodeSubnetsIn(const IpPrefix& range) {
+  return 1 << std::min(NodeSubnetLength(range) - range.length, 24);
+}
+
+std::vector<IpPrefix> PodRangesOf(const LocalNodesOptions& options) {
+  return IpPrefix::ParseList(options.network.cluster_cidr).value_or(std::vector<IpPrefix>());
+}
+
+// Of simulated pods, which no machine's links know. A comma separates the subnets of two families.
 std::string SimulatedSubnet(const LocalNodesOptions& options, int index) {
-  const auto range = Subnet::Parse(options.network.cluster_cidr);
-  if (!range.ok()) return absl::StrFormat("10.%d.%d.0/24", (128 + index / 256) % 256, index % 256);
+  std::vector<IpPrefix> subnets;
   // Real nodes of other processes lease their subnets from the start of the range.
   const bool from_end = !options.prefix.empty() || !options.worker_name.empty();
-  const int place = from_end ? NodeSubnetsIn(*range) - 1 - index : index;
-  return Subnet{range->base + (static_cast<uint32_t>(place) << 8), 24}.ToString();
+  for (const IpPrefix& range : PodRangesOf(options)) {
+    const absl::uint128 place = from_end ? NodeSubnetsIn(range) - 1 - index : index;
+    const int length = NodeSubnetLength(range);
+    const absl::uint128 offset = place << (AddressBits(range.family()) - length);
+    subnets.emplace_back(Ip(range.family(), range.base.value() + offset), length);
+  }
+  if (!subnets.empty()) return IpPrefix::FormatList(subnets);
+  return absl::StrFormat("10.%d.%d.0/24", (128 + index / 256) % 256, index % 256);
 }
 
 absl::Status CheckSimulatedSubnets(const LocalNodesOptions& options) {
-  const auto range = Subnet::Parse(options.network.cluster_cidr);
-  if (!range.ok() || options.count <= NodeSubnetsIn(*range)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "option nodes: each of the ", options.count, " nodes needs a /24, and cluster_cidr ",
-      range->ToString(), " has ", NodeSubnetsIn(*range), "; choose a larger range"));
+  for (const IpPrefix& range : PodRangesOf(options)) {
+    if (options.count <= NodeSubnetsIn(range)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("option nodes: each of the ", options.count, " nodes needs a /",
+                     NodeSubnetLength(range), ", and cluster_cidr ", range.ToString(), " has ",
+                     NodeSubnetsIn(range), "; choose a larger range"));
+  }
+  return absl::OkStatus();
+}
+
+// Gives a simulated node an InternalIP in each family of the cluster.
+void SetSimulatedHostIps(const api::ClusterNetwork& network, node::NodeOptions* node) {
+  if (!network.HasIpv6()) return;
+  const bool given_ipv6 = Ip::Parse(node->host_ip).value_or(Ip()).is_v6();
+  std::string other = given_ipv6 ? "127.0.0.1" : "::1";
+  if (given_ipv6 != network.IsIpv6Primary()) std::swap(node->host_ip, other);
+  if (network.IsDualStack()) node->secondary_host_ip = other;
 }
 
 // The actions of a lightweight node take less time than a change of threads.
@@ -123,8 +149,8 @@ absl::StatusOr<std::unique_ptr<LocalNodes>> LocalNodes::Start(LocalNodesOptions 
     }
   }
   if (out->options_.worker_name.empty()) {
-    out->address_watch_ =
-        worker::WatchServerAddress(out->options_.reached_at, Logger(out->sink_, "network"));
+    out->address_watch_ = worker::WatchServerAddress(
+        out->options_.reached_at, out->options_.network, Logger(out->sink_, "network"));
   }
   return out;
 }
@@ -154,7 +180,10 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.eviction_thresholds = eviction_thresholds_;
   node.strict = options_.strict;
   node.limitation_log = options_.limitation_log;
-  if (!IsReal(options_.runtime)) node.pod_cidr = SimulatedSubnet(options_, index);
+  if (!IsReal(options_.runtime)) {
+    node.pod_cidr = SimulatedSubnet(options_, index);
+    SetSimulatedHostIps(options_.network, &node);
+  }
   return node;
 }
 
@@ -203,8 +232,9 @@ absl::Status LocalNodes::OpenMachine() {
     SKIFF_ASSIGN_OR_RETURN(const int octet, PodNetworkOf(options_.home, Fnv1a(options_.home)));
     machine.preferred_range = Subnet{10U << 24 | static_cast<uint32_t>(octet) << 16, 16};
   }
-  machine.underlay = worker::UnderlayAddressFor(options_.reached_at);
+  machine.underlay = worker::UnderlayAddressFor(options_.reached_at, options_.network);
   machine.direct_routing = options_.direct_routing;
+  machine.ipv6_routed = options_.ipv6_routed;
   machine.pod_max_pids = options_.pod_max_pids;
   machine.process_env = options_.process_env;
   machine.client = client_;
@@ -312,8 +342,9 @@ absl::StatusOr<std::vector<UniqueFd>> LocalNodes::BindApi() {
   return machine_->BindApi();
 }
 
-void LocalNodes::RouteApi(uint32_t address, uint16_t port) {
-  if (machine_ != nullptr) machine_->RouteApi({address, port});
+void LocalNodes::RouteApi(const std::string& ip, uint16_t port) {
+  const std::optional<Ip> address = Ip::Parse(ip);
+  if (machine_ != nullptr && address) machine_->RouteApi({*address, port});
 }
 
 void LocalNodes::SuspendWorker() { nodes_.at(0).client->Cut(true); }
@@ -323,7 +354,8 @@ absl::Status LocalNodes::MoveWorker(const std::string& address, int kubelet_port
   worker_options_.host_ip = address;
   for (const auto& [key, value] : annotations) worker_options_.annotations[key] = value;
   if (machine_ != nullptr) {
-    SKIFF_RETURN_IF_ERROR(machine_->MoveTo(worker::UnderlayAddressFor(address), &worker_options_));
+    SKIFF_RETURN_IF_ERROR(
+        machine_->MoveTo(worker::UnderlayAddressFor(address, options_.network), &worker_options_));
   }
   One& one = nodes_.at(0);
   one.kubelet_port = kubelet_port;

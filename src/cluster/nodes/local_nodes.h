@@ -58,6 +58,7 @@ struct LocalNodesOptions {
   std::string registries_file;
   std::string devices_file;
   bool direct_routing = false;
+  bool ipv6_routed = false;
   std::string eviction_hard;
   bool strict = false;
   int64_t pod_max_pids = 0;
@@ -99,7 +100,7 @@ class LocalNodes final : public client::NodeDirectory {
   // Where pods find the API, a bound socket for each node's; empty if they are not to.
   absl::StatusOr<std::vector<UniqueFd>> BindApi();
   // On a worker instead: sends that traffic to an API server on another machine.
-  void RouteApi(uint32_t address, uint16_t port);
+  void RouteApi(const std::string& ip, uint16_t port);
   // On a worker: cuts the node agent off from the API until MoveWorker. Its pods keep running.
   void SuspendWorker();
   // On a worker: moves the network to `address`, and replaces the node agent with one that has that

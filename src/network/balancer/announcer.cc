@@ -79,7 +79,9 @@ void Announcer::Remove(const std::string& key) {
 void Announcer::CheckLinkAddress() {
   if (socket_ == nullptr) return;
   const auto addresses = node_->host_routing().Addresses();
-  const auto is_announced = [this](const LinkAddress& one) { return one.address == link_address_; };
+  const auto is_announced = [this](const LinkAddress& one) {
+    return one.address.v4() == link_address_;
+  };
   if (!addresses.ok() || std::any_of(addresses->begin(), addresses->end(), is_announced)) return;
   socket_.reset();
   owned_.clear();
@@ -111,13 +113,13 @@ absl::Status Announcer::OpenLink() {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<Route> routes, node_->host_routing().Routes());
   SKIFF_ASSIGN_OR_RETURN(const auto addresses, node_->host_routing().Addresses());
   for (const Route& route : routes) {
-    const Subnet& subnet = route.destination;
+    const IpPrefix& subnet = route.destination;
     const auto own = std::find_if(addresses.begin(), addresses.end(), [&](const LinkAddress& one) {
       return one.link == route.link && subnet.Contains(one.address);
     });
-    if (route.gateway != 0 || subnet.length == 0 || own == addresses.end() ||
+    if (!route.gateway.IsUnspecified() || subnet.length == 0 || own == addresses.end() ||
         std::none_of(services_.begin(), services_.end(), [&](const auto& entry) {
-          return subnet.Contains(entry.second.service.address);
+          return subnet.Contains(Ip::V4(entry.second.service.address));
         })) {
       continue;
     }
@@ -125,7 +127,7 @@ absl::Status Announcer::OpenLink() {
                            ArpSocket::Open(node_->host(), route.link, loop_,
                                            [this](const ArpPacket& packet) { OnPacket(packet); }));
     link_subnet_ = subnet;
-    link_address_ = own->address;
+    link_address_ = own->address.v4();
     ticks_ = 0;
     return absl::OkStatus();
   }
@@ -182,7 +184,7 @@ void Announcer::Elect() {
   for (auto& [key, entry] : services_) {
     const AnnouncedService& service = entry.service;
     const std::string owner = OwnerAmong(alive, service.nodes, service.address);
-    if (!link_subnet_.Contains(service.address)) {
+    if (!link_subnet_.Contains(Ip::V4(service.address))) {
       Report(&entry, absl::StrCat("it announces the subnet ", link_subnet_.ToString(), " only"));
     } else if (!owner.empty()) {
       entry.problem.clear();
@@ -192,7 +194,7 @@ void Announcer::Elect() {
                                    : "externalTrafficPolicy is Local, and no node on the link has "
                                      "a ready endpoint");
     }
-    if (owner != name || !link_subnet_.Contains(service.address)) continue;
+    if (owner != name || !link_subnet_.Contains(Ip::V4(service.address))) continue;
     const auto kept = before.find(service.address);
     owned_[service.address] = kept != before.end() ? kept->second : kAnnouncementRepeats;
     if (kept != before.end()) continue;

@@ -67,7 +67,7 @@ class Announcer {
   std::map<std::string, absl::Duration> heard_;   // When, by node name.
 
   std::unique_ptr<ArpSocket> socket_;
-  Subnet link_subnet_;
+  IpPrefix link_subnet_;
   uint32_t link_address_ = 0;
   int ticks_ = 0;                  // Since the socket was opened.
   std::map<uint32_t, int> owned_;  // For each address, the announcements that are still due.

@@ -1,5 +1,7 @@
 #include "network/balancer/balancer_agent.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "api/load_balancer.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
@@ -9,9 +11,10 @@ namespace {
 
 // Returns the addresses of the ready endpoints, by node.
 std::map<std::string, std::set<std::string>> ReadyEndpointsByNode(
-    const std::vector<api::ObjectPtr>& slices) {
+    const std::vector<api::ObjectPtr>& slices, IpFamily family) {
   std::map<std::string, std::set<std::string>> ready;
   for (const api::ObjectPtr& slice : slices) {
+    if (slice->As<discoveryv1::EndpointSlice>().address_type() != FamilyName(family)) continue;
     for (const auto& endpoint : slice->As<discoveryv1::EndpointSlice>().endpoints()) {
       const auto& conditions = endpoint.conditions();
       if (endpoint.addresses().empty() || (conditions.has_ready() && !conditions.ready())) continue;
@@ -21,19 +24,25 @@ std::map<std::string, std::set<std::string>> ReadyEndpointsByNode(
   return ready;
 }
 
+bool ServiceHasFamily(const corev1::Service& service, IpFamily family) {
+  const auto& families = service.spec().ip_families();
+  if (families.empty()) return family == IpFamily::kIpv4;
+  return std::find(families.begin(), families.end(), FamilyName(family)) != families.end();
+}
+
 }  // namespace
 
-std::vector<PortRoute> BalancerAgent::Update(const std::string& key, const api::ObjectPtr& object,
-                                             const std::vector<api::ObjectPtr>& slices) {
-  const corev1::Service& service =
-      object != nullptr ? object->As<corev1::Service>() : corev1::Service::default_instance();
-  const NodeLayout& layout = node_->layout();
-  if (layout.primary && api::IsBalancedOn(service, api::kOnPoolAddress)) {
+void BalancerAgent::UpdateAnnouncer(const std::string& key, const api::ObjectPtr& object,
+                                    const corev1::Service& service,
+                                    const std::vector<api::ObjectPtr>& slices) {
+  if (node_->layout().primary && api::IsBalancedOn(service, api::kOnPoolAddress)) {
     AnnouncedService announced{
         object, ParseIpv4(service.status().load_balancer().ingress(0).ip()).value_or(0), {}};
     if (service.spec().external_traffic_policy() == "Local") {
       announced.nodes.emplace();
-      for (const auto& [name, ready] : ReadyEndpointsByNode(slices)) announced.nodes->insert(name);
+      for (const auto& [name, ready] : ReadyEndpointsByNode(slices, IpFamily::kIpv4)) {
+        announced.nodes->insert(name);
+      }
     }
     if (!announcer_) announcer_ = std::make_unique<Announcer>(node_, client_, loop_, events_);
     announcer_->Set(key, std::move(announced));
@@ -41,14 +50,23 @@ std::vector<PortRoute> BalancerAgent::Update(const std::string& key, const api::
     announcer_->Remove(key);
     if (announcer_->empty()) announcer_.reset();
   }
+}
 
+std::vector<PortRoute> BalancerAgent::Update(const std::string& key, const api::ObjectPtr& object,
+                                             const std::vector<api::ObjectPtr>& slices,
+                                             const NodeLayout& layout) {
+  const corev1::Service& service =
+      object != nullptr ? object->As<corev1::Service>() : corev1::Service::default_instance();
+  if (!layout.is_v6()) UpdateAnnouncer(key, object, service, slices);  // Pools are IPv4.
+
+  const std::pair check(key, layout.family());
   const int32_t port = service.spec().health_check_node_port();
-  if (port == 0) {
-    health_checks_.erase(key);
+  if (port == 0 || !ServiceHasFamily(service, layout.family())) {
+    health_checks_.erase(check);
     return {};
   }
-  if (!health_checks_.contains(key)) {
-    auto opened = HealthCheckServer::Open(*node_, loop_);
+  if (!health_checks_.contains(check)) {
+    auto opened = HealthCheckServer::Open(*node_, layout.router(), loop_);
     if (!opened.ok()) {
       logger_.Error("cannot serve the health check of %s: %s", key, opened.status().message());
       events_->Record(
@@ -57,10 +75,11 @@ std::vector<PortRoute> BalancerAgent::Update(const std::string& key, const api::
                        ": ", opened.status().message()));
       return {};
     }
-    health_checks_[key] = *std::move(opened);
+    health_checks_[check] = *std::move(opened);
   }
-  HealthCheckServer& server = *health_checks_[key];
-  server.Report(service.metadata(), ReadyEndpointsByNode(slices)[layout.node_name].size());
+  HealthCheckServer& server = *health_checks_[check];
+  server.Report(service.metadata(),
+                ReadyEndpointsByNode(slices, layout.family())[layout.node_name].size());
   return RoutesOfHealthCheck(static_cast<uint16_t>(port), {layout.router(), server.port()}, layout);
 }
 

@@ -24,22 +24,26 @@ class BalancerAgent {
       : node_(node), client_(client), loop_(loop), events_(events), logger_(std::move(logger)) {}
 
   // Takes the state of one Service, which is null if it is gone. Returns the routes of its
-  // healthCheckNodePort.
+  // healthCheckNodePort in the family of `layout`.
   std::vector<PortRoute> Update(const std::string& key, const api::ObjectPtr& service,
-                                const std::vector<api::ObjectPtr>& slices);
+                                const std::vector<api::ObjectPtr>& slices,
+                                const NodeLayout& layout);
   // Call it after the host's addresses may have changed.
   void OnHostChange() {
     if (announcer_ != nullptr) announcer_->CheckLinkAddress();
   }
 
  private:
+  void UpdateAnnouncer(const std::string& key, const api::ObjectPtr& object,
+                       const corev1::Service& service, const std::vector<api::ObjectPtr>& slices);
+
   NodeNamespace* const node_;
   client::Client* const client_;
   UvExecutor* const loop_;
   client::EventRecorder* const events_;
   const Logger logger_;
   std::unique_ptr<Announcer> announcer_;
-  std::map<std::string, std::unique_ptr<HealthCheckServer>> health_checks_;
+  std::map<std::pair<std::string, IpFamily>, std::unique_ptr<HealthCheckServer>> health_checks_;
 };
 
 }  // namespace skiff::network

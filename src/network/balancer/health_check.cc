@@ -40,22 +40,21 @@ HealthCheckServer::~HealthCheckServer() {
 }
 
 absl::StatusOr<std::unique_ptr<HealthCheckServer>> HealthCheckServer::Open(
-    const NodeNamespace& node, UvExecutor* loop) {
+    const NodeNamespace& node, const Ip& router, UvExecutor* loop) {
   if (health_server_count >= MostHealthSockets()) {
     return absl::ResourceExhaustedError(
         absl::StrCat("Skiff serves at most ", MostHealthSockets(),
                      " health checks; raise its limit of open files (ulimit -n)"));
   }
-  SKIFF_ASSIGN_OR_RETURN(UniqueFd socket,
-                         node.inside().Bind(SOCK_STREAM, node.layout().router(), 0));
-  sockaddr_in bound{};
+  SKIFF_ASSIGN_OR_RETURN(UniqueFd socket, node.inside().Bind(SOCK_STREAM, router, 0));
+  sockaddr_in6 bound{};  // The port has the same offset in an IPv4 address.
   socklen_t size = sizeof bound;
   if (listen(socket.get(), SOMAXCONN) != 0 ||
       getsockname(socket.get(), reinterpret_cast<sockaddr*>(&bound), &size) != 0) {
     return ErrnoStatus(errno, "listen for health checks");
   }
   std::unique_ptr<HealthCheckServer> server(new HealthCheckServer(loop));
-  server->port_ = ntohs(bound.sin_port);
+  server->port_ = ntohs(bound.sin6_port);
   SKIFF_ASSIGN_OR_RETURN(
       server->listener_,
       dns::WatchedSocket::Open(std::move(socket), loop, [self = server.get()] { self->Accept(); }));

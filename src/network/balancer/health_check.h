@@ -17,9 +17,10 @@ namespace skiff::network {
 
 class HealthCheckServer {
  public:
-  // Listens on a free port of the node's router address. kResourceExhausted: the servers of this
-  // process have their share of its open files.
+  // Listens on a free port of `router`, a router address of the node. kResourceExhausted: the
+  // servers of this process have their share of its open files.
   static absl::StatusOr<std::unique_ptr<HealthCheckServer>> Open(const NodeNamespace& node,
+                                                                 const Ip& router,
                                                                  UvExecutor* loop);
 
   ~HealthCheckServer();

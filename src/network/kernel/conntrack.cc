@@ -13,49 +13,61 @@
 namespace skiff::network {
 namespace {
 
+Ip TupleSource(const NetlinkAttributes& tuple, IpFamily family) {
+  return Ip::FromBytes(
+      tuple.Nested(CTA_TUPLE_IP).Get(family == IpFamily::kIpv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC));
+}
+
+Ip TupleDestination(const NetlinkAttributes& tuple, IpFamily family) {
+  return Ip::FromBytes(
+      tuple.Nested(CTA_TUPLE_IP).Get(family == IpFamily::kIpv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST));
+}
+
 // `stale` gets the tuples of the original direction and of the replies.
 absl::Status DeleteFlows(
-    NetlinkSocket* socket,
+    NetlinkSocket* socket, IpFamily family,
     absl::FunctionRef<bool(const NetlinkAttributes&, const NetlinkAttributes&)> stale) {
   std::vector<std::string> tuples;
-  SKIFF_RETURN_IF_ERROR(socket->Request(
-      NetfilterMessage(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_INET),
-      "list conntrack entries", [&](const NetlinkReply& reply) {
-        const NetlinkAttributes entry = reply.After<nfgenmsg>();
-        if (stale(entry.Nested(CTA_TUPLE_ORIG), entry.Nested(CTA_TUPLE_REPLY))) {
-          tuples.emplace_back(entry.Get(CTA_TUPLE_ORIG));
-        }
-      }));
+  SKIFF_RETURN_IF_ERROR(
+      socket->Request(NetfilterMessage(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_GET, NLM_F_DUMP,
+                                       NetfilterFamily(family)),
+                      "list conntrack entries", [&](const NetlinkReply& reply) {
+                        const NetlinkAttributes entry = reply.After<nfgenmsg>();
+                        if (stale(entry.Nested(CTA_TUPLE_ORIG), entry.Nested(CTA_TUPLE_REPLY))) {
+                          tuples.emplace_back(entry.Get(CTA_TUPLE_ORIG));
+                        }
+                      }));
   for (const std::string& tuple : tuples) {
-    SKIFF_RETURN_IF_ERROR(IgnoreMissing(
-        socket->Request(NetfilterMessage(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_DELETE, 0, AF_INET)
-                            .Put(CTA_TUPLE_ORIG | NLA_F_NESTED, tuple),
-                        "delete a conntrack entry")));
+    SKIFF_RETURN_IF_ERROR(IgnoreMissing(socket->Request(
+        NetfilterMessage(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_DELETE, 0, NetfilterFamily(family))
+            .Put(CTA_TUPLE_ORIG | NLA_F_NESTED, tuple),
+        "delete a conntrack entry")));
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::Status DeleteUdpFlows(NetlinkSocket* socket, absl::FunctionRef<bool(const UdpFlow&)> stale) {
+absl::Status DeleteUdpFlows(NetlinkSocket* socket, IpFamily family,
+                            absl::FunctionRef<bool(const UdpFlow&)> stale) {
   return DeleteFlows(
-      socket, [&](const NetlinkAttributes& original, const NetlinkAttributes& answer) {
+      socket, family, [&](const NetlinkAttributes& original, const NetlinkAttributes& answer) {
         if (original.Nested(CTA_TUPLE_PROTO).BigEndian(CTA_PROTO_NUM) != IPPROTO_UDP) return false;
         UdpFlow flow;
-        flow.address = original.Nested(CTA_TUPLE_IP).BigEndian(CTA_IP_V4_DST);
+        flow.address = TupleDestination(original, family);
         flow.port = original.Nested(CTA_TUPLE_PROTO).BigEndian(CTA_PROTO_DST_PORT);
-        flow.target_address = answer.Nested(CTA_TUPLE_IP).BigEndian(CTA_IP_V4_SRC);
+        flow.target_address = TupleSource(answer, family);
         flow.target_port = answer.Nested(CTA_TUPLE_PROTO).BigEndian(CTA_PROTO_SRC_PORT);
         return stale(flow);
       });
 }
 
-absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, uint32_t address) {
-  return DeleteFlows(socket,
-                     [&](const NetlinkAttributes& original, const NetlinkAttributes& answer) {
-                       return original.Nested(CTA_TUPLE_IP).BigEndian(CTA_IP_V4_SRC) == address ||
-                              answer.Nested(CTA_TUPLE_IP).BigEndian(CTA_IP_V4_SRC) == address;
-                     });
+absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address) {
+  const IpFamily family = address.family();
+  return DeleteFlows(
+      socket, family, [&](const NetlinkAttributes& original, const NetlinkAttributes& answer) {
+        return TupleSource(original, family) == address || TupleSource(answer, family) == address;
+      });
 }
 
 }  // namespace skiff::network

@@ -6,26 +6,28 @@
 #include <cstdint>
 
 #include "absl/functional/function_ref.h"
+#include "base/ip_address.h"
 #include "network/kernel/netlink_socket.h"
 
 namespace skiff::network {
 
 struct UdpFlow {
   // Where the client sends.
-  uint32_t address = 0;
+  Ip address;
   uint16_t port = 0;
   // Where its packets go after DNAT; the same without DNAT.
-  uint32_t target_address = 0;
+  Ip target_address;
   uint16_t target_port = 0;
 
   bool translated() const { return address != target_address || port != target_port; }
 };
 
-// Deletes the IPv4 UDP entries of the socket's namespace for which `stale` holds, so that their
+// Deletes the family's UDP entries of the socket's namespace for which `stale` holds, so that their
 // next packet meets the NAT rules again. `socket` is of the family NETLINK_NETFILTER.
-absl::Status DeleteUdpFlows(NetlinkSocket* socket, absl::FunctionRef<bool(const UdpFlow&)> stale);
+absl::Status DeleteUdpFlows(NetlinkSocket* socket, IpFamily family,
+                            absl::FunctionRef<bool(const UdpFlow&)> stale);
 
-// Deletes the IPv4 entries of every protocol that have `address` at one end.
-absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, uint32_t address);
+// Deletes the entries of every protocol that have `address` at one end.
+absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address);
 
 }  // namespace skiff::network

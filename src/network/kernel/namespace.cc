@@ -13,7 +13,6 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "base/ipv4.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 
@@ -103,21 +102,22 @@ absl::Status NetworkNamespace::SetSysctl(const std::string& name, const std::str
   });
 }
 
-absl::StatusOr<UniqueFd> NetworkNamespace::Bind(int type, uint32_t address, uint16_t port) const {
+absl::StatusOr<UniqueFd> NetworkNamespace::Bind(int type, const Ip& address, uint16_t port) const {
   UniqueFd socket_fd;
   SKIFF_RETURN_IF_ERROR(Run([&] {
-    socket_fd.Reset(socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    socket_fd.Reset(socket(SocketFamily(address.family()), type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     return socket_fd.valid() ? absl::OkStatus() : ErrnoStatus(errno, "open a socket");
   }));
   // For UDP this option would let two sockets share the port.
   const int reuse = type == SOCK_STREAM ? 1 : 0;
   setsockopt(socket_fd.get(), SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof reuse);
-  sockaddr_in name{};
-  name.sin_family = AF_INET;
-  name.sin_addr.s_addr = htonl(address);
-  name.sin_port = htons(port);
-  if (bind(socket_fd.get(), reinterpret_cast<sockaddr*>(&name), sizeof name) != 0) {
-    return ErrnoStatus(errno, absl::StrCat("bind to ", FormatIpv4(address), ":", port));
+  const int only = 1;
+  if (address.is_v6()) setsockopt(socket_fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof only);
+  sockaddr_storage name{};
+  const socklen_t size = address.ToSocketAddress(port, &name);
+  if (bind(socket_fd.get(), reinterpret_cast<sockaddr*>(&name), size) != 0) {
+    const int error = errno;
+    return ErrnoStatus(error, absl::StrCat("bind to ", address.WithPort(port)));
   }
   return socket_fd;
 }

@@ -8,6 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "base/ip_address.h"
 #include "base/unique_fd.h"
 #include "network/kernel/netlink_socket.h"
 
@@ -33,7 +34,8 @@ class NetworkNamespace {
   absl::Status SetSysctl(const std::string& name, const std::string& value,
                          bool* changed = nullptr) const;
   // A non-blocking socket of `type` (SOCK_STREAM or SOCK_DGRAM) that is bound but not listening.
-  absl::StatusOr<UniqueFd> Bind(int type, uint32_t address, uint16_t port) const;
+  // An IPv6 socket does not take the IPv4 port.
+  absl::StatusOr<UniqueFd> Bind(int type, const Ip& address, uint16_t port) const;
 
   // The inode number, which no other namespace has while this one exists.
   uint64_t id() const;

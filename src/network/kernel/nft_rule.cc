@@ -14,10 +14,20 @@ namespace {
 constexpr uint32_t kFirstRegister = NFT_REG32_00;
 constexpr uint32_t kZeroWord = 0;
 constexpr uint8_t kIcmpPortUnreachable = 3;
+constexpr uint8_t kIcmpv6PortUnreachable = 4;
 
 }  // namespace
 
-NftRule::NftRule() : message_(0, 0, {}) {}
+uint8_t NetfilterFamily(IpFamily family) {
+  return family == IpFamily::kIpv4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
+}
+
+NftRule::NftRule(IpFamily family) : message_(0, 0, {}), family_(family) {}
+
+bool NftRule::UsesIpv6() {
+  uses_family_ = true;
+  return family_ == IpFamily::kIpv6;
+}
 
 NftRule& NftRule::Expression(const std::string& name, absl::FunctionRef<void()> fill) {
   message_.Nest(NFTA_LIST_ELEM,
@@ -47,15 +57,17 @@ NftRule& NftRule::LoadConntrack(uint32_t key, bool original, uint32_t target) {
 NftRule& NftRule::LoadField(NftField field, uint32_t target) {
   switch (field) {
     case NftField::kSourceAddress:
-      return LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, 12, 4, target);
+      return LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, UsesIpv6() ? 8 : 12, 4 * AddressWords(),
+                         target);
     case NftField::kDestinationAddress:
-      return LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, 16, 4, target);
+      return LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, UsesIpv6() ? 24 : 16, 4 * AddressWords(),
+                         target);
     case NftField::kProtocol:
       return LoadMeta(NFT_META_L4PROTO, target);
     case NftField::kDestinationPort:
       return LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, target);
     case NftField::kOriginalAddress:
-      return LoadConntrack(NFT_CT_DST_IP, /*original=*/true, target);
+      return LoadConntrack(UsesIpv6() ? NFT_CT_DST_IP6 : NFT_CT_DST_IP, /*original=*/true, target);
     case NftField::kOriginalPort:
       return LoadConntrack(NFT_CT_PROTO_DST, /*original=*/true, target);
     case NftField::kConnectionMark:
@@ -73,9 +85,8 @@ NftRule& NftRule::MaskRegister(uint32_t target, absl::string_view mask) {
     message_.PutBe32(NFTA_BITWISE_SREG, target).PutBe32(NFTA_BITWISE_DREG, target);
     message_.PutBe32(NFTA_BITWISE_LEN, mask.size());
     message_.Nest(NFTA_BITWISE_MASK, [&] { message_.Put(NFTA_DATA_VALUE, mask); });
-    message_.Nest(NFTA_BITWISE_XOR, [&] {
-      message_.Put(NFTA_DATA_VALUE, BytesOf(kZeroWord).substr(0, mask.size()));
-    });
+    message_.Nest(NFTA_BITWISE_XOR,
+                  [&] { message_.Put(NFTA_DATA_VALUE, std::string(mask.size(), '\0')); });
   });
 }
 
@@ -105,15 +116,33 @@ NftRule& NftRule::OutputInterface(const std::string& name, NftMatch match) {
   return Interface(NFT_META_OIFNAME, name, match);
 }
 
-NftRule& NftRule::Address(NftField field, const Subnet& subnet, NftMatch match) {
+NftRule& NftRule::Address(NftField field, const IpPrefix& subnet, NftMatch match) {
   return MaskedAddress(field, subnet.mask(), subnet.base, match);
 }
 
-NftRule& NftRule::MaskedAddress(NftField field, uint32_t mask, uint32_t value, NftMatch match) {
-  LoadField(field, kFirstRegister);
-  if (mask != ~0U) Mask(htonl(mask));
-  const uint32_t big = htonl(value);
-  return Compare(BytesOf(big), match);
+NftRule& NftRule::Address(NftField field, const Ip& address, NftMatch match) {
+  return Address(field, IpPrefix::Of(address), match);
+}
+
+NftRule& NftRule::MaskedAddress(NftField field, const Ip& mask, const Ip& value, NftMatch match) {
+  return LoadMasked(field, mask).Compare(value.Bytes(), match);
+}
+
+NftRule& NftRule::Icmpv6Type(uint8_t first, uint8_t last) {
+  Protocol(IPPROTO_ICMPV6).LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, 1, kFirstRegister);
+  return Expression("range", [&] {
+    message_.PutBe32(NFTA_RANGE_SREG, kFirstRegister).PutBe32(NFTA_RANGE_OP, NFT_RANGE_EQ);
+    message_.Nest(NFTA_RANGE_FROM_DATA, [&] { message_.PutU8(NFTA_DATA_VALUE, first); });
+    message_.Nest(NFTA_RANGE_TO_DATA, [&] { message_.PutU8(NFTA_DATA_VALUE, last); });
+  });
+}
+
+NftRule& NftRule::FailsReversePath() {
+  Expression("fib", [&] {
+    message_.PutBe32(NFTA_FIB_DREG, kFirstRegister).PutBe32(NFTA_FIB_RESULT, NFT_FIB_RESULT_OIF);
+    message_.PutBe32(NFTA_FIB_FLAGS, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF);
+  });
+  return Compare(BytesOf(kZeroWord), NftMatch::kIs);
 }
 
 NftRule& NftRule::Protocol(uint8_t protocol) {
@@ -161,14 +190,29 @@ NftRule& NftRule::PacketMark(uint32_t mark) {
   return LoadField(NftField::kPacketMark, kFirstRegister).Compare(BytesOf(mark), NftMatch::kIs);
 }
 
-NftRule& NftRule::Load(std::initializer_list<NftField> fields) {
-  next_register_ = kFirstRegister;
-  for (const NftField field : fields) LoadField(field, next_register_++);
+NftRule& NftRule::AppendField(NftField field) {
+  const bool address = field == NftField::kSourceAddress ||
+                       field == NftField::kDestinationAddress ||
+                       field == NftField::kOriginalAddress;
+  LoadField(field, next_register_);
+  next_register_ += address ? AddressWords() : 1;
   return *this;
 }
 
-NftRule& NftRule::LoadMasked(NftField address, uint32_t mask) {
-  return Load({address}).Mask(htonl(mask));
+NftRule& NftRule::Load(std::initializer_list<NftField> fields) {
+  next_register_ = kFirstRegister;
+  for (const NftField field : fields) AppendField(field);
+  return *this;
+}
+
+NftRule& NftRule::LoadMasked(NftField address, const Ip& mask) {
+  return Load({}).AppendMasked(address, mask);
+}
+
+NftRule& NftRule::AppendMasked(NftField address, const Ip& mask) {
+  const uint32_t target = next_register_;
+  AppendField(address);
+  return mask == Ip(family_, absl::Uint128Max()) ? *this : MaskRegister(target, mask.Bytes());
 }
 
 NftRule& NftRule::AppendRandom(uint32_t modulus) {
@@ -228,15 +272,16 @@ NftRule& NftRule::ClearPacketMark() {
 
 NftRule& NftRule::DnatFrom(const std::string& map) {
   return Lookup(map, kFirstRegister).Expression("nat", [&] {
-    message_.PutBe32(NFTA_NAT_TYPE, NFT_NAT_DNAT).PutBe32(NFTA_NAT_FAMILY, NFPROTO_IPV4);
+    message_.PutBe32(NFTA_NAT_TYPE, NFT_NAT_DNAT)
+        .PutBe32(NFTA_NAT_FAMILY, NetfilterFamily(family_));
     message_.PutBe32(NFTA_NAT_REG_ADDR_MIN, kFirstRegister);
-    message_.PutBe32(NFTA_NAT_REG_PROTO_MIN, kFirstRegister + 1);
+    message_.PutBe32(NFTA_NAT_REG_PROTO_MIN, kFirstRegister + AddressWords());
   });
 }
 
 NftRule& NftRule::RememberDestination(const std::string& map, uint32_t timeout_seconds) {
   const uint32_t value = next_register_;
-  LoadField(NftField::kDestinationAddress, value).LoadField(NftField::kDestinationPort, value + 1);
+  AppendField(NftField::kDestinationAddress).AppendField(NftField::kDestinationPort);
   return Expression("dynset", [&] {
     message_.PutString(NFTA_DYNSET_SET_NAME, map).PutBe32(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
     message_.PutBe32(NFTA_DYNSET_SREG_KEY, kFirstRegister).PutBe32(NFTA_DYNSET_SREG_DATA, value);
@@ -244,19 +289,20 @@ NftRule& NftRule::RememberDestination(const std::string& map, uint32_t timeout_s
   });
 }
 
-NftRule& NftRule::Translate(uint32_t type, uint32_t address) {
+NftRule& NftRule::Translate(uint32_t type, const Ip& address) {
+  uses_family_ = true;
   Expression("immediate", [&] {
     message_.PutBe32(NFTA_IMMEDIATE_DREG, kFirstRegister);
-    message_.Nest(NFTA_IMMEDIATE_DATA, [&] { message_.PutBe32(NFTA_DATA_VALUE, address); });
+    message_.Nest(NFTA_IMMEDIATE_DATA, [&] { message_.Put(NFTA_DATA_VALUE, address.Bytes()); });
   });
   return Expression("nat", [&] {
-    message_.PutBe32(NFTA_NAT_TYPE, type).PutBe32(NFTA_NAT_FAMILY, NFPROTO_IPV4);
+    message_.PutBe32(NFTA_NAT_TYPE, type).PutBe32(NFTA_NAT_FAMILY, NetfilterFamily(family_));
     message_.PutBe32(NFTA_NAT_REG_ADDR_MIN, kFirstRegister);
   });
 }
 
-NftRule& NftRule::Dnat(uint32_t address) { return Translate(NFT_NAT_DNAT, address); }
-NftRule& NftRule::Snat(uint32_t address) { return Translate(NFT_NAT_SNAT, address); }
+NftRule& NftRule::Dnat(const Ip& address) { return Translate(NFT_NAT_DNAT, address); }
+NftRule& NftRule::Snat(const Ip& address) { return Translate(NFT_NAT_SNAT, address); }
 
 NftRule& NftRule::Masquerade() {
   return Expression("masq", [&] { message_.PutBe32(NFTA_MASQ_FLAGS, 0); });
@@ -296,7 +342,8 @@ NftRule& NftRule::RejectWithTcpReset() {
 NftRule& NftRule::RejectWithPortUnreachable() {
   return Expression("reject", [&] {
     message_.PutBe32(NFTA_REJECT_TYPE, NFT_REJECT_ICMP_UNREACH);
-    message_.PutU8(NFTA_REJECT_ICMP_CODE, kIcmpPortUnreachable);
+    message_.PutU8(NFTA_REJECT_ICMP_CODE,
+                   UsesIpv6() ? kIcmpv6PortUnreachable : kIcmpPortUnreachable);
   });
 }
 

@@ -20,10 +20,23 @@ namespace {
 constexpr size_t kElementsPerMessage = 256;
 constexpr size_t kMaxElementBytes = 192;
 
-uint32_t ConcatenatedType(const std::vector<NftType>& parts) {
+bool IsIpv6Part(NftType part, IpFamily family) {
+  return part == NftType::kAddress && family == IpFamily::kIpv6;
+}
+
+uint32_t ConcatenatedType(const std::vector<NftType>& parts, IpFamily family) {
+  constexpr uint32_t kIpv6AddressType = 8;
   uint32_t type = 0;
-  for (const NftType part : parts) type = type << 6 | static_cast<uint32_t>(part);
+  for (const NftType part : parts) {
+    type = type << 6 | (IsIpv6Part(part, family) ? kIpv6AddressType : static_cast<uint32_t>(part));
+  }
   return type;
+}
+
+uint32_t ConcatenatedSize(const std::vector<NftType>& parts, IpFamily family) {
+  uint32_t size = 0;
+  for (const NftType part : parts) size += IsIpv6Part(part, family) ? 16 : 4;
+  return size;
 }
 
 void PutElement(NetlinkMessage* message, const NftElement& element) {
@@ -54,6 +67,17 @@ NftTuple& NftTuple::Address(uint32_t address) { return Mark(htonl(address)); }
 NftTuple& NftTuple::Protocol(uint8_t protocol) { return Address(uint32_t{protocol} << 24); }
 NftTuple& NftTuple::Port(uint16_t port) { return Address(uint32_t{port} << 16); }
 
+NftTuple& NftTuple::Address(const Ip& address) {
+  bytes_ += address.Bytes();
+  return *this;
+}
+
+Ip NftTuple::IpAt(size_t index, IpFamily family) const {
+  const size_t size = AddressBits(family) / 8;
+  if (bytes_.size() < 4 * index + size) return Ip::Any(family);
+  return Ip::FromBytes(absl::string_view(bytes_).substr(4 * index, size));
+}
+
 NftTuple& NftTuple::Mark(uint32_t mark) {
   bytes_.append(BytesOf(mark).data(), sizeof mark);
   return *this;
@@ -70,7 +94,7 @@ uint32_t NftTuple::AddressAt(size_t index) const {
 // The table's name is attribute 1 of every message that has one.
 NetlinkMessage NftBatch::Begin(int type, uint16_t flags, size_t capacity) const {
   NetlinkMessage message =
-      NetfilterMessage(NFNL_SUBSYS_NFTABLES, type, flags, NFPROTO_IPV4, capacity);
+      NetfilterMessage(NFNL_SUBSYS_NFTABLES, type, flags, NetfilterFamily(family_), capacity);
   message.PutString(NFTA_TABLE_NAME, table_);
   return message;
 }
@@ -103,13 +127,13 @@ void NftBatch::AddBaseChain(const std::string& name, const std::string& type, Nf
 void NftBatch::AddSet(const NftSet& set) {
   NetlinkMessage message = Begin(NFT_MSG_NEWSET, NLM_F_CREATE);
   message.PutString(NFTA_SET_NAME, set.name).PutBe32(NFTA_SET_ID, ++sets_);
-  message.PutBe32(NFTA_SET_KEY_TYPE, ConcatenatedType(set.key));
-  message.PutBe32(NFTA_SET_KEY_LEN, 4 * set.key.size());
+  message.PutBe32(NFTA_SET_KEY_TYPE, ConcatenatedType(set.key, family_));
+  message.PutBe32(NFTA_SET_KEY_LEN, ConcatenatedSize(set.key, family_));
   uint32_t flags = set.verdicts || !set.value.empty() ? NFT_SET_MAP : 0;
   if (set.verdicts) message.PutBe32(NFTA_SET_DATA_TYPE, NFT_DATA_VERDICT);
   if (!set.value.empty()) {
-    message.PutBe32(NFTA_SET_DATA_TYPE, ConcatenatedType(set.value));
-    message.PutBe32(NFTA_SET_DATA_LEN, 4 * set.value.size());
+    message.PutBe32(NFTA_SET_DATA_TYPE, ConcatenatedType(set.value, family_));
+    message.PutBe32(NFTA_SET_DATA_LEN, ConcatenatedSize(set.value, family_));
   }
   if (set.dynamic_size != 0) {
     flags |= NFT_SET_EVAL | NFT_SET_TIMEOUT;
@@ -119,6 +143,7 @@ void NftBatch::AddSet(const NftSet& set) {
 }
 
 void NftBatch::AddRule(const std::string& chain, const NftRule& rule) {
+  SKIFF_CHECK(rule.Suits(family_));
   Append(Begin(NFT_MSG_NEWRULE, NLM_F_CREATE | NLM_F_APPEND, 8192)
              .PutString(NFTA_RULE_CHAIN, chain)
              .Put(NFTA_RULE_EXPRESSIONS | NLA_F_NESTED, rule.expressions()));
@@ -160,9 +185,9 @@ absl::Status NftBatch::Commit(NetlinkSocket* socket) {
 
 absl::StatusOr<std::vector<NftElement>> ListNftElements(NetlinkSocket* socket,
                                                         const std::string& table,
-                                                        const std::string& set) {
-  NetlinkMessage request =
-      NetfilterMessage(NFNL_SUBSYS_NFTABLES, NFT_MSG_GETSETELEM, NLM_F_DUMP, NFPROTO_IPV4);
+                                                        const std::string& set, IpFamily family) {
+  NetlinkMessage request = NetfilterMessage(NFNL_SUBSYS_NFTABLES, NFT_MSG_GETSETELEM, NLM_F_DUMP,
+                                            NetfilterFamily(family));
   request.PutString(NFTA_SET_ELEM_LIST_TABLE, table).PutString(NFTA_SET_ELEM_LIST_SET, set);
   std::vector<NftElement> elements;
   const auto collect = [&](const NetlinkAttributes& found) {
@@ -177,21 +202,35 @@ absl::StatusOr<std::vector<NftElement>> ListNftElements(NetlinkSocket* socket,
   return elements;
 }
 
-absl::StatusOr<std::vector<NftChainName>> ListDroppingChains(NetlinkSocket* socket, NftHook hook) {
+absl::Status DeleteNftTableIfPresent(NetlinkSocket* socket, const std::string& table,
+                                     IpFamily family) {
+  NetlinkMessage request =
+      NetfilterMessage(NFNL_SUBSYS_NFTABLES, NFT_MSG_GETTABLE, 0, NetfilterFamily(family));
+  const absl::Status found = socket->Request(request.PutString(NFTA_TABLE_NAME, table),
+                                             absl::StrCat("find nftables table ", table));
+  if (!found.ok()) return IgnoreMissing(found);
+  NftBatch batch(table, family);
+  batch.DeleteTable();
+  return batch.Commit(socket);
+}
+
+absl::StatusOr<std::vector<NftChainName>> ListDroppingChains(NetlinkSocket* socket, NftHook hook,
+                                                             IpFamily family) {
+  const char* const family_name = family == IpFamily::kIpv4 ? "ip" : "ip6";
   std::vector<NftChainName> chains;
   SKIFF_RETURN_IF_ERROR(socket->Request(
       NetfilterMessage(NFNL_SUBSYS_NFTABLES, NFT_MSG_GETCHAIN, NLM_F_DUMP, NFPROTO_UNSPEC),
       "list nftables chains", [&](const NetlinkReply& reply) {
-        const uint8_t family = reply.Fixed<nfgenmsg>().nfgen_family;
+        const uint8_t found = reply.Fixed<nfgenmsg>().nfgen_family;
         const NetlinkAttributes chain = reply.After<nfgenmsg>();
-        if ((family != NFPROTO_IPV4 && family != NFPROTO_INET) ||
+        if ((found != NetfilterFamily(family) && found != NFPROTO_INET) ||
             chain.Get(NFTA_CHAIN_POLICY).empty() || chain.BigEndian(NFTA_CHAIN_POLICY) != NF_DROP ||
             chain.Nested(NFTA_CHAIN_HOOK).BigEndian(NFTA_HOOK_HOOKNUM) !=
                 static_cast<uint32_t>(hook)) {
           return;
         }
-        chains.push_back({family == NFPROTO_IPV4 ? "ip" : "inet", chain.String(NFTA_CHAIN_TABLE),
-                          chain.String(NFTA_CHAIN_NAME)});
+        chains.push_back({found == NFPROTO_INET ? "inet" : family_name,
+                          chain.String(NFTA_CHAIN_TABLE), chain.String(NFTA_CHAIN_NAME)});
       }));
   return chains;
 }
@@ -199,7 +238,9 @@ absl::StatusOr<std::vector<NftChainName>> ListDroppingChains(NetlinkSocket* sock
 absl::StatusOr<bool> NftChainMentions(NetlinkSocket* socket, const NftChainName& chain,
                                       absl::string_view text) {
   NetlinkMessage request = NetfilterMessage(NFNL_SUBSYS_NFTABLES, NFT_MSG_GETRULE, NLM_F_DUMP,
-                                            chain.family == "ip" ? NFPROTO_IPV4 : NFPROTO_INET);
+                                            chain.family == "ip"    ? NFPROTO_IPV4
+                                            : chain.family == "ip6" ? NFPROTO_IPV6
+                                                                    : NFPROTO_INET);
   request.PutString(NFTA_RULE_TABLE, chain.table).PutString(NFTA_RULE_CHAIN, chain.chain);
   bool found = false;
   SKIFF_RETURN_IF_ERROR(

@@ -1,4 +1,4 @@
-// Transactions on one nftables table of the `ip` family, and the few queries that Skiff needs.
+// Transactions on one nftables table of the `ip` or `ip6` family, and the queries that Skiff needs.
 //
 // Threads: an object belongs to one thread at a time.
 #pragma once
@@ -12,7 +12,8 @@
 
 namespace skiff::network {
 
-// The numbers by which nft(8) knows how to print the parts of an element.
+// The numbers by which nft(8) knows how to print the parts of an element. kAddress stands for
+// an address of the table's family.
 enum class NftType : uint32_t { kAddress = 7, kProtocol = 12, kPort = 13, kMark = 19 };
 
 enum class NftHook : uint32_t { kPrerouting, kInput, kForward, kOutput, kPostrouting };
@@ -24,11 +25,13 @@ class NftTuple {
   explicit NftTuple(absl::string_view bytes) : bytes_(bytes) {}
 
   NftTuple& Address(uint32_t address);
+  NftTuple& Address(const Ip& address);
   NftTuple& Protocol(uint8_t protocol);
   NftTuple& Port(uint16_t port);
   NftTuple& Mark(uint32_t mark);
 
-  // These read the part with that index. A part that is missing reads as zero.
+  // These read the part that starts at that four-byte word. A part that is missing reads as zero.
+  Ip IpAt(size_t index, IpFamily family) const;
   uint32_t AddressAt(size_t index) const;
   uint8_t ProtocolAt(size_t index) const { return AddressAt(index) >> 24; }
   uint16_t PortAt(size_t index) const { return AddressAt(index) >> 16; }
@@ -59,7 +62,12 @@ struct NftSet {
 // added, and both after all other changes.
 class NftBatch {
  public:
-  explicit NftBatch(std::string table) : table_(std::move(table)) {}
+  explicit NftBatch(std::string table, IpFamily family = IpFamily::kIpv4)
+      : table_(std::move(table)), family_(family) {}
+
+  IpFamily family() const { return family_; }
+  // Starts a rule of the table's family.
+  NftRule Rule() const { return NftRule(family_); }
 
   // Deletes the table if it exists.
   void DeleteTable();
@@ -85,6 +93,7 @@ class NftBatch {
   void AppendElements(int type, uint16_t flags, const ElementsBySet& elements);
 
   const std::string table_;
+  const IpFamily family_;
   std::string bytes_;
   ElementsBySet added_;
   ElementsBySet deleted_;
@@ -94,10 +103,15 @@ class NftBatch {
 // The elements of a set, with the time that each has left. Empty if the set does not exist.
 absl::StatusOr<std::vector<NftElement>> ListNftElements(NetlinkSocket* socket,
                                                         const std::string& table,
-                                                        const std::string& set);
+                                                        const std::string& set,
+                                                        IpFamily family = IpFamily::kIpv4);
+
+// Deletes the table if it exists. Unlike NftBatch::DeleteTable, it is fast if there is none.
+absl::Status DeleteNftTableIfPresent(NetlinkSocket* socket, const std::string& table,
+                                     IpFamily family);
 
 struct NftChainName {
-  std::string family;  // "ip" or "inet"
+  std::string family;  // "ip", "ip6" or "inet"
   std::string table;
   std::string chain;
 };
@@ -106,10 +120,12 @@ struct NftChainName {
 absl::StatusOr<bool> NftChainMentions(NetlinkSocket* socket, const NftChainName& chain,
                                       absl::string_view text);
 
-// The base chains at that hook that see IPv4 packets and whose policy is to drop them.
-absl::StatusOr<std::vector<NftChainName>> ListDroppingChains(NetlinkSocket* socket, NftHook hook);
+// The base chains at that hook that see packets of `family` and whose policy is to drop them.
+absl::StatusOr<std::vector<NftChainName>> ListDroppingChains(NetlinkSocket* socket, NftHook hook,
+                                                             IpFamily family);
 
-// Whether a notification of the group NFNLGRP_NFTABLES reports a change to that table.
+// Whether a notification of the group NFNLGRP_NFTABLES reports a change to a table of that
+// name, in any family.
 bool ChangesNftTable(const NetlinkReply& notification, const std::string& table);
 
 // A request to a netfilter subsystem, such as NFNL_SUBSYS_NFTABLES.

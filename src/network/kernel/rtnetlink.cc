@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "absl/strings/str_cat.h"
+#include "base/fnv1a.h"
 #include "base/status.h"
 
 namespace skiff::network {
@@ -24,7 +25,9 @@ Link ParseLink(const NetlinkReply& reply) {
             info.String(IFLA_INFO_KIND), static_cast<int>(attributes.U32(IFLA_MTU))};
   link.up = (reply.Fixed<ifinfomsg>().ifi_flags & IFF_UP) != 0;
   if (link.kind == "vxlan") {
-    link.vxlan_source = info.Nested(IFLA_INFO_DATA).BigEndian(IFLA_VXLAN_LOCAL);
+    const NetlinkAttributes data = info.Nested(IFLA_INFO_DATA);
+    const absl::string_view ipv6 = data.Get(IFLA_VXLAN_LOCAL6);
+    link.vxlan_source = Ip::FromBytes(ipv6.empty() ? data.Get(IFLA_VXLAN_LOCAL) : ipv6);
   }
   return link;
 }
@@ -36,24 +39,51 @@ NetlinkMessage LinkMessage(uint16_t type, uint16_t flags) {
 
 NetlinkMessage RouteMessage(uint16_t type, uint16_t flags, const Route& route) {
   rtmsg header{};
-  header.rtm_family = AF_INET;
+  const bool has_gateway = !route.gateway.IsUnspecified();
+  header.rtm_family = SocketFamily(route.destination.family());
   header.rtm_dst_len = route.destination.length;
   header.rtm_protocol = RTPROT_STATIC;
   header.rtm_type = route.link == 0 ? RTN_UNREACHABLE : RTN_UNICAST;
-  header.rtm_scope = route.link != 0 && route.gateway == 0 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
-  if (route.gateway != 0) header.rtm_flags = RTNH_F_ONLINK;
+  header.rtm_scope = route.link != 0 && !has_gateway ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
+  // IPv6 gateways are link-local, and so need no such flag.
+  if (has_gateway && !route.gateway.is_v6()) header.rtm_flags = RTNH_F_ONLINK;
   NetlinkMessage message(type, flags, BytesOf(header));
   message.PutU32(RTA_TABLE, route.table == 0 ? uint32_t{RT_TABLE_MAIN} : route.table);
-  message.PutBe32(RTA_DST, route.destination.base).PutU32(RTA_PRIORITY, route.metric);
+  message.Put(RTA_DST, route.destination.base.Bytes()).PutU32(RTA_PRIORITY, route.metric);
   if (route.link != 0) message.PutU32(RTA_OIF, route.link);
-  if (route.gateway != 0) message.PutBe32(RTA_GATEWAY, route.gateway);
-  if (route.source != 0) message.PutBe32(RTA_PREFSRC, route.source);
+  if (has_gateway) message.Put(RTA_GATEWAY, route.gateway.Bytes());
+  if (!route.source.IsUnspecified()) message.Put(RTA_PREFSRC, route.source.Bytes());
   return message;
 }
 
-NetlinkMessage MarkRuleMessage(uint16_t type, uint16_t flags, uint32_t mark) {
+Route ParseRoute(const NetlinkReply& reply, IpFamily family) {
+  const rtmsg header = reply.Fixed<rtmsg>();
+  const NetlinkAttributes attributes = reply.After<rtmsg>();
+  // The kernel reports an unreachable IPv6 route with the loopback link.
+  return {.destination = header.rtm_dst_len == 0
+                             ? IpPrefix::All(family)
+                             : IpPrefix(Ip::FromBytes(attributes.Get(RTA_DST)), header.rtm_dst_len),
+          .link = header.rtm_type == RTN_UNICAST ? static_cast<int>(attributes.U32(RTA_OIF)) : 0,
+          .gateway = Ip::FromBytes(attributes.Get(RTA_GATEWAY)),
+          .source = Ip::FromBytes(attributes.Get(RTA_PREFSRC)),
+          .metric = attributes.U32(RTA_PRIORITY)};
+}
+
+LinkAddress ParseLinkAddress(const NetlinkReply& reply) {
+  const ifaddrmsg header = reply.Fixed<ifaddrmsg>();
+  const NetlinkAttributes attributes = reply.After<ifaddrmsg>();
+  // IPv6 has IFA_LOCAL only if the address has a peer.
+  const absl::string_view local = attributes.Get(IFA_LOCAL);
+  const Ip address = Ip::FromBytes(local.empty() ? attributes.Get(IFA_ADDRESS) : local);
+  const bool unstable =
+      header.ifa_scope != RT_SCOPE_UNIVERSE ||
+      (header.ifa_flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED | IFA_F_DADFAILED)) != 0;
+  return {static_cast<int>(header.ifa_index), address, !address.is_v6() || !unstable};
+}
+
+NetlinkMessage MarkRuleMessage(uint16_t type, uint16_t flags, uint32_t mark, IpFamily family) {
   fib_rule_hdr header{};
-  header.family = AF_INET;
+  header.family = SocketFamily(family);
   header.action = FR_ACT_TO_TBL;
   NetlinkMessage message(type, flags, BytesOf(header));
   message.PutU32(FRA_PRIORITY, kMarkRulePriority).PutU32(FRA_FWMARK, mark).PutU32(FRA_TABLE, mark);
@@ -71,13 +101,12 @@ NetlinkMessage NeighbourMessage(uint16_t type, uint8_t family, int link) {
 
 }  // namespace
 
-MacAddress MacFor(uint32_t address) {
-  return {0x0a,
-          0x58,
-          static_cast<uint8_t>(address >> 24),
-          static_cast<uint8_t>(address >> 16),
-          static_cast<uint8_t>(address >> 8),
-          static_cast<uint8_t>(address)};
+MacAddress MacFor(const Ip& address) {
+  const uint64_t id =
+      address.is_v6() ? Fnv1a(address.Bytes()) >> 8 : uint64_t{0x58} << 32 | address.v4();
+  MacAddress mac{static_cast<uint8_t>(address.is_v6() ? 0x0e : 0x0a)};
+  for (size_t i = 1; i < mac.size(); ++i) mac[i] = static_cast<uint8_t>(id >> (40 - 8 * i));
+  return mac;
 }
 
 absl::StatusOr<Rtnetlink> Rtnetlink::Open() {
@@ -136,7 +165,11 @@ absl::Status Rtnetlink::AddVxlan(const VxlanSpec& spec, const NetworkNamespace& 
       message.PutU32(IFLA_VXLAN_ID, spec.vni).PutBe16(IFLA_VXLAN_PORT, spec.port);
       // With an outer checksum, network cards can offload and coalesce the inner packets.
       message.PutU8(IFLA_VXLAN_LEARNING, 0).PutU8(IFLA_VXLAN_UDP_CSUM, 1);
-      if (spec.source != 0) message.PutBe32(IFLA_VXLAN_LOCAL, spec.source);
+      if (spec.source.is_v6()) {
+        message.Put(IFLA_VXLAN_LOCAL6, spec.source.Bytes());  // Even "::" selects the family.
+      } else if (!spec.source.IsUnspecified()) {
+        message.Put(IFLA_VXLAN_LOCAL, spec.source.Bytes());
+      }
     });
   });
   return socket_.Request(message, absl::StrCat("create the VXLAN device with VNI ", spec.vni));
@@ -156,27 +189,32 @@ absl::Status Rtnetlink::DeleteLink(const std::string& name) {
                                        absl::StrCat("delete link ", name)));
 }
 
-absl::Status Rtnetlink::SetAddress(int link, uint32_t address) {
+absl::Status Rtnetlink::SetAddress(int link, const Ip& address) {
   ifaddrmsg header{};
-  header.ifa_family = AF_INET;
-  header.ifa_prefixlen = 32;
+  const bool link_local = address.is_v6() && address.value() >> 112 == 0xfe80;
+  header.ifa_family = SocketFamily(address.family());
+  header.ifa_prefixlen = link_local ? 64 : AddressBits(address.family());
   header.ifa_index = link;
   NetlinkMessage message(RTM_NEWADDR, kCreateNew, BytesOf(header));
-  message.PutBe32(IFA_LOCAL, address).PutBe32(IFA_ADDRESS, address);
-  return IgnoreExisting(
-      socket_.Request(message, absl::StrCat("add address ", FormatIpv4(address))));
+  message.Put(IFA_LOCAL, address.Bytes()).Put(IFA_ADDRESS, address.Bytes());
+  if (address.is_v6())
+    message.PutU32(IFA_FLAGS, IFA_F_NODAD | (link_local ? 0 : IFA_F_NOPREFIXROUTE));
+  return IgnoreExisting(socket_.Request(message, absl::StrCat("add address ", address.ToString())));
 }
 
-absl::StatusOr<std::vector<LinkAddress>> Rtnetlink::Addresses() {
+absl::StatusOr<std::vector<LinkAddress>> Rtnetlink::Addresses(IpFamily family) {
   ifaddrmsg header{};
-  header.ifa_family = AF_INET;
+  header.ifa_family = SocketFamily(family);
   std::vector<LinkAddress> addresses;
-  SKIFF_RETURN_IF_ERROR(socket_.Request(
-      NetlinkMessage(RTM_GETADDR, NLM_F_DUMP, BytesOf(header)), "list addresses",
-      [&](const NetlinkReply& reply) {
-        addresses.push_back({static_cast<int>(reply.Fixed<ifaddrmsg>().ifa_index),
-                             static_cast<uint32_t>(reply.After<ifaddrmsg>().BigEndian(IFA_LOCAL))});
-      }));
+  SKIFF_RETURN_IF_ERROR(socket_.Request(NetlinkMessage(RTM_GETADDR, NLM_F_DUMP, BytesOf(header)),
+                                        "list addresses", [&](const NetlinkReply& reply) {
+                                          // A kernel without IPv6 answers with all the families
+                                          // that it has.
+                                          if (reply.Fixed<ifaddrmsg>().ifa_family !=
+                                              header.ifa_family)
+                                            return;
+                                          addresses.push_back(ParseLinkAddress(reply));
+                                        }));
   return addresses;
 }
 
@@ -191,55 +229,52 @@ absl::Status Rtnetlink::DeleteRoute(const Route& route) {
                       absl::StrCat("delete the route to ", route.destination.ToString())));
 }
 
-absl::StatusOr<std::vector<Route>> Rtnetlink::Routes() {
+absl::StatusOr<std::vector<Route>> Rtnetlink::Routes(IpFamily family) {
   rtmsg header{};
-  header.rtm_family = AF_INET;
+  header.rtm_family = SocketFamily(family);
   std::vector<Route> routes;
+  const auto collect = [&](const NetlinkReply& reply) {
+    const rtmsg found = reply.Fixed<rtmsg>();
+    if (found.rtm_family == header.rtm_family && (found.rtm_flags & RTM_F_CLONED) == 0 &&
+        reply.After<rtmsg>().U32(RTA_TABLE) == RT_TABLE_MAIN) {
+      routes.push_back(ParseRoute(reply, family));
+    }
+  };
   SKIFF_RETURN_IF_ERROR(socket_.Request(NetlinkMessage(RTM_GETROUTE, NLM_F_DUMP, BytesOf(header)),
-                                        "list routes", [&](const NetlinkReply& reply) {
-                                          const NetlinkAttributes attributes = reply.After<rtmsg>();
-                                          if (attributes.U32(RTA_TABLE) != RT_TABLE_MAIN) return;
-                                          Route& route = routes.emplace_back();
-                                          route.destination = {
-                                              static_cast<uint32_t>(attributes.BigEndian(RTA_DST)),
-                                              reply.Fixed<rtmsg>().rtm_dst_len};
-                                          route.link = static_cast<int>(attributes.U32(RTA_OIF));
-                                          route.gateway = attributes.BigEndian(RTA_GATEWAY);
-                                          route.source = attributes.BigEndian(RTA_PREFSRC);
-                                          route.metric = attributes.U32(RTA_PRIORITY);
-                                        }));
+                                        "list routes", collect));
   return routes;
 }
 
-absl::Status Rtnetlink::SetMarkRule(uint32_t mark) {
-  return IgnoreExisting(
-      socket_.Request(MarkRuleMessage(RTM_NEWRULE, kCreateNew, mark), "add a routing rule"));
+absl::Status Rtnetlink::SetMarkRule(uint32_t mark, IpFamily family) {
+  return IgnoreExisting(socket_.Request(MarkRuleMessage(RTM_NEWRULE, kCreateNew, mark, family),
+                                        "add a routing rule"));
 }
 
-absl::Status Rtnetlink::DeleteMarkRule(uint32_t mark) {
+absl::Status Rtnetlink::DeleteMarkRule(uint32_t mark, IpFamily family) {
   return IgnoreMissing(
-      socket_.Request(MarkRuleMessage(RTM_DELRULE, 0, mark), "delete a routing rule"));
+      socket_.Request(MarkRuleMessage(RTM_DELRULE, 0, mark, family), "delete a routing rule"));
 }
 
-absl::Status Rtnetlink::SetNeighbour(int link, uint32_t address, const MacAddress& mac) {
-  return socket_.Request(NeighbourMessage(RTM_NEWNEIGH, AF_INET, link)
-                             .PutBe32(NDA_DST, address)
+absl::Status Rtnetlink::SetNeighbour(int link, const Ip& address, const MacAddress& mac) {
+  return socket_.Request(NeighbourMessage(RTM_NEWNEIGH, SocketFamily(address.family()), link)
+                             .Put(NDA_DST, address.Bytes())
                              .Put(NDA_LLADDR, BytesOf(mac)),
-                         absl::StrCat("add neighbour ", FormatIpv4(address)));
+                         absl::StrCat("add neighbour ", address.ToString()));
 }
 
-absl::Status Rtnetlink::DeleteNeighbour(int link, uint32_t address) {
+absl::Status Rtnetlink::DeleteNeighbour(int link, const Ip& address) {
   return IgnoreMissing(
-      socket_.Request(NeighbourMessage(RTM_DELNEIGH, AF_INET, link).PutBe32(NDA_DST, address),
-                      absl::StrCat("delete neighbour ", FormatIpv4(address))));
+      socket_.Request(NeighbourMessage(RTM_DELNEIGH, SocketFamily(address.family()), link)
+                          .Put(NDA_DST, address.Bytes()),
+                      absl::StrCat("delete neighbour ", address.ToString())));
 }
 
 absl::Status Rtnetlink::SetVxlanPeer(int link, const VxlanPeer& peer) {
   return socket_.Request(NeighbourMessage(RTM_NEWNEIGH, AF_BRIDGE, link)
                              .Put(NDA_LLADDR, BytesOf(peer.mac))
-                             .PutBe32(NDA_DST, peer.address)
+                             .Put(NDA_DST, peer.address.Bytes())
                              .PutU32(NDA_VNI, peer.vni),
-                         absl::StrCat("add VXLAN peer ", FormatIpv4(peer.address)));
+                         absl::StrCat("add VXLAN peer ", peer.address.ToString()));
 }
 
 absl::Status Rtnetlink::DeleteVxlanPeer(int link, const MacAddress& mac) {

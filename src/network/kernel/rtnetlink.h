@@ -9,15 +9,16 @@
 #include <string>
 #include <vector>
 
-#include "base/ipv4.h"
+#include "base/ip_address.h"
 #include "network/kernel/namespace.h"
 
 namespace skiff::network {
 
 using MacAddress = std::array<uint8_t, 6>;
 
-// A locally administered address that contains the IPv4 address, and so survives every restart.
-MacAddress MacFor(uint32_t address);
+// A locally administered address that contains the IPv4 address, or a hash of the IPv6 address, and
+// so survives every restart.
+MacAddress MacFor(const Ip& address);
 
 struct Link {
   int index = 0;
@@ -25,19 +26,21 @@ struct Link {
   std::string kind;  // "veth", "vxlan"; empty for hardware.
   int mtu = 0;
   bool up = false;
-  uint32_t vxlan_source = 0;
+  Ip vxlan_source = {};
 };
 
 struct LinkAddress {
   int link = 0;
-  uint32_t address = 0;
+  Ip address;
+  // False for an IPv6 address that is link-local, temporary, deprecated or a duplicate.
+  bool stable = true;
 };
 
 struct Route {
-  Subnet destination;
-  int link = 0;          // 0: the destination is unreachable.
-  uint32_t gateway = 0;  // Taken to be on the link. 0: the destination itself is.
-  uint32_t source = 0;   // The preferred source address, or 0.
+  IpPrefix destination;
+  int link = 0;     // 0: the destination is unreachable.
+  Ip gateway = {};  // Taken to be on the link. Unspecified: the destination itself is.
+  Ip source = {};   // The preferred source address, if specified.
   uint32_t metric = 0;
   uint32_t table = 0;  // 0: the main table.
 };
@@ -52,14 +55,14 @@ struct VxlanSpec {
   MacAddress mac{};
   uint32_t vni = 0;
   uint16_t port = 0;
-  uint32_t source = 0;  // Of outer packets. 0: chosen by the route.
+  Ip source;  // Of outer packets, which have its family. Unspecified: chosen by the route.
   int mtu = 0;
 };
 
 // An entry of a VXLAN device's forwarding database: frames for `mac` go to that endpoint.
 struct VxlanPeer {
   MacAddress mac{};
-  uint32_t address = 0;
+  Ip address;
   uint32_t vni = 0;
   auto operator<=>(const VxlanPeer&) const = default;
 };
@@ -82,21 +85,22 @@ class Rtnetlink {
   absl::Status SetUp(int link, int mtu = 0);
   absl::Status DeleteLink(const std::string& name);
 
-  // Gives the link `address`/32.
-  absl::Status SetAddress(int link, uint32_t address);
-  absl::StatusOr<std::vector<LinkAddress>> Addresses();
+  // Gives the link `address` alone, or with its /64 if it is link-local. An IPv6 address is
+  // usable at once, without duplicate address detection.
+  absl::Status SetAddress(int link, const Ip& address);
+  absl::StatusOr<std::vector<LinkAddress>> Addresses(IpFamily family = IpFamily::kIpv4);
 
   absl::Status SetRoute(const Route& route);
   absl::Status DeleteRoute(const Route& route);
-  // The IPv4 routes of the main table.
-  absl::StatusOr<std::vector<Route>> Routes();
+  // The routes of the main table.
+  absl::StatusOr<std::vector<Route>> Routes(IpFamily family = IpFamily::kIpv4);
   // Packets with that mark look up the routing table with the same number first.
-  absl::Status SetMarkRule(uint32_t mark);
-  absl::Status DeleteMarkRule(uint32_t mark);
+  absl::Status SetMarkRule(uint32_t mark, IpFamily family);
+  absl::Status DeleteMarkRule(uint32_t mark, IpFamily family);
 
-  // A permanent ARP entry.
-  absl::Status SetNeighbour(int link, uint32_t address, const MacAddress& mac);
-  absl::Status DeleteNeighbour(int link, uint32_t address);
+  // A permanent ARP or neighbour discovery entry.
+  absl::Status SetNeighbour(int link, const Ip& address, const MacAddress& mac);
+  absl::Status DeleteNeighbour(int link, const Ip& address);
   absl::Status SetVxlanPeer(int link, const VxlanPeer& peer);
   absl::Status DeleteVxlanPeer(int link, const MacAddress& mac);
 

@@ -52,13 +52,14 @@ struct PortClaims::Round {
   std::optional<absl::StatusOr<HostNetwork>> host;
 };
 
-PortClaims::PortClaims(const NodeNamespace* node, client::EventRecorder* events)
-    : node_(node), events_(events) {}
+PortClaims::PortClaims(const NodeNamespace* node, const NodeLayout* layout,
+                       client::EventRecorder* events)
+    : node_(node), layout_(layout), events_(events) {}
 
 PortClaims::~PortClaims() = default;
 
-// The routes of a port on all addresses share one claim, which has the address 0. `keys` gets the
-// claim of each route, or the port 0 if the route needs none.
+// The routes of a port on all addresses share one claim, which has the unspecified address. `keys`
+// gets the claim of each route, or the port 0 if the route needs none.
 PortClaims::Claims PortClaims::WantedBy(const std::vector<PortRoute>& routes,
                                         std::vector<Frontend>* keys) const {
   Claims wanted;
@@ -67,10 +68,9 @@ PortClaims::Claims PortClaims::WantedBy(const std::vector<PortRoute>& routes,
   }
   for (const PortRoute& route : routes) {
     Frontend key = route.frontend;
-    const Frontend everywhere{0, key.protocol, key.port};
+    const Frontend everywhere{Ip::Any(layout_->family()), key.protocol, key.port};
     if (route.on_node && !route.reserves_port && wanted.contains(everywhere)) key = everywhere;
-    const bool misplaced =
-        !route.is_cluster_ip && IsPodOrServiceAddress(key.address, node_->layout());
+    const bool misplaced = !route.is_cluster_ip && IsPodOrServiceAddress(key.address, *layout_);
     if (route.on_node || misplaced) wanted.try_emplace(key);
     keys->push_back(route.on_node || misplaced ? key : Frontend());
   }
@@ -107,8 +107,7 @@ bool PortClaims::Update(const std::string& owner, const api::ObjectPtr& object,
     const State state = keys[i].port == 0 ? State::kGranted : claims.at(keys[i]).state;
     PortRoute& route = (*routes)[i];
     if (state == State::kGranted || state == State::kNotReserved ||
-        (state == State::kHeldByProgram &&
-         route.frontend.address == node_->layout().host_address())) {
+        (state == State::kHeldByProgram && route.frontend.address == layout_->host_address())) {
       allowed.push_back(std::move(route));
     }
   }
@@ -121,8 +120,11 @@ void PortClaims::Decide(const Frontend& frontend, Claim* claim, Round* round) {
   const auto refuse = [claim](State state, std::string cause) {
     *claim = {state, claim->needs_socket, nullptr, std::move(cause)};
   };
-  if (IsPodOrServiceAddress(frontend.address, node_->layout())) {
+  if (IsPodOrServiceAddress(frontend.address, *layout_)) {
     return refuse(State::kForeignAddress, "the address is in the range of pods or Services");
+  }
+  if (frontend.address.is_v6() && frontend.address.IsLoopback()) {
+    return refuse(State::kForeignAddress, "Linux does not forward connections to ::1");
   }
   if (!IsOwnAddress(frontend.address, round)) {
     return refuse(State::kForeignAddress, "the node does not have that address");
@@ -157,10 +159,10 @@ void PortClaims::Bind(const Frontend& frontend, Claim* claim, Round* round) {
 
 // bind(2) cannot decide this: it accepts multicast and broadcast addresses, the addresses of the
 // machine's other nodes, and with ip_nonlocal_bind any address.
-bool PortClaims::IsOwnAddress(uint32_t address, Round* round) const {
-  const NodeLayout& node = node_->layout();
-  if (address == 0 || address == node.host_address() || address == node.node_address() ||
-      kLoopbackSubnet.Contains(address)) {
+bool PortClaims::IsOwnAddress(const Ip& address, Round* round) const {
+  const NodeLayout& node = *layout_;
+  if (address.IsUnspecified() || address == node.host_address() || address == node.node_address() ||
+      address.IsLoopback()) {
     return true;
   }
   if (!round->host) {
@@ -176,12 +178,12 @@ const std::string* PortClaims::HolderOf(const Frontend& frontend,
                                         const std::string& other_than) const {
   const auto port = holders_.find({frontend.protocol, frontend.port});
   if (port == holders_.end()) return nullptr;
-  if (frontend.address == 0) {
+  if (frontend.address.IsUnspecified()) {
     for (const auto& [address, owner] : port->second) {
       if (owner != other_than) return &owner;
     }
   }
-  for (const uint32_t address : {0U, frontend.address}) {
+  for (const Ip& address : {Ip::Any(layout_->family()), frontend.address}) {
     const auto holder = port->second.find(address);
     if (holder != port->second.end() && holder->second != other_than) return &holder->second;
   }
@@ -198,7 +200,7 @@ void PortClaims::Release(const std::string& owner, const Frontend& frontend) {
 
 void PortClaims::Report(const api::Object& object,
                         const std::vector<const Claims::value_type*>& changed) {
-  const NodeLayout& node = node_->layout();
+  const NodeLayout& node = *layout_;
   const auto warn = [&](const char* reason, const std::string& text) {
     events_->Record(object, "Warning", reason, absl::StrCat("Node ", node.node_name, text));
   };
@@ -214,8 +216,8 @@ void PortClaims::Report(const api::Object& object,
     absl::StrAppend(&text, holder.empty() ? "" : ", by ", holder,
                     claim.state == State::kForeignAddress ? ". Choose another address"
                                                           : ". Free the port or choose another");
-    if (by_program && frontend.address == 0) {
-      absl::StrAppend(&text, "; meanwhile it is served at ", FormatIpv4(node.host_address()));
+    if (by_program && frontend.address.IsUnspecified()) {
+      absl::StrAppend(&text, "; meanwhile it is served at ", node.host_address().ToString());
     }
     warn("PortUnavailable", text);
   }

@@ -20,8 +20,8 @@ namespace skiff::network {
 
 class PortClaims {
  public:
-  // The arguments outlive this.
-  PortClaims(const NodeNamespace* node, client::EventRecorder* events);
+  // The arguments outlive this. `layout` is that of the routes' family.
+  PortClaims(const NodeNamespace* node, const NodeLayout* layout, client::EventRecorder* events);
   ~PortClaims();
 
   // Replaces the claims of `owner`, and removes from `routes` what it cannot have. `object` is null
@@ -51,16 +51,17 @@ class PortClaims {
   Claims WantedBy(const std::vector<PortRoute>& routes, std::vector<Frontend>* keys) const;
   void Decide(const Frontend& frontend, Claim* claim, Round* round);
   void Bind(const Frontend& frontend, Claim* claim, Round* round);
-  bool IsOwnAddress(uint32_t address, Round* round) const;
+  bool IsOwnAddress(const Ip& address, Round* round) const;
   const std::string* HolderOf(const Frontend& frontend, const std::string& other_than) const;
   void Release(const std::string& owner, const Frontend& frontend);
   void Report(const api::Object& object, const std::vector<const Claims::value_type*>& changed);
 
   const NodeNamespace* const node_;
+  const NodeLayout* const layout_;
   client::EventRecorder* const events_;
   std::map<std::string, Claims> claims_;  // By owner.
-  // By protocol and port, and then by address, which is 0 for all addresses.
-  std::map<std::pair<uint8_t, uint16_t>, std::map<uint32_t, std::string>> holders_;
+  // By protocol and port, and then by address, which is unspecified for all addresses.
+  std::map<std::pair<uint8_t, uint16_t>, std::map<Ip, std::string>> holders_;
 };
 
 }  // namespace skiff::network

@@ -15,6 +15,26 @@
 namespace skiff::network {
 namespace {
 
+// Returns nothing unless `text` is an address of the node's family.
+std::optional<Ip> ParseInFamily(absl::string_view text, const NodeLayout& node) {
+  const std::optional<Ip> address = Ip::Parse(text);
+  return address && address->family() == node.family() ? address : std::nullopt;
+}
+
+std::optional<Ip> ClusterIpInFamily(const corev1::ServiceSpec& spec, const NodeLayout& node) {
+  for (const std::string& text : spec.cluster_ips()) {
+    if (const std::optional<Ip> address = ParseInFamily(text, node)) return address;
+  }
+  return ParseInFamily(spec.cluster_ip(), node);
+}
+
+std::optional<Ip> PodIpInFamily(const corev1::PodStatus& status, const NodeLayout& node) {
+  for (const corev1::PodIP& entry : status.pod_ips()) {
+    if (const std::optional<Ip> address = ParseInFamily(entry.ip(), node)) return address;
+  }
+  return ParseInFamily(status.pod_ip(), node);
+}
+
 // Ready endpoints, or if there are none, those that still serve while they terminate (KEP-1669).
 class UsableEndpoints {
  public:
@@ -41,8 +61,7 @@ struct PortEndpoints {
 };
 
 PortEndpoints EndpointsOfPort(const corev1::ServicePort& port,
-                              const std::vector<api::ObjectPtr>& slices,
-                              const std::string& node_name) {
+                              const std::vector<api::ObjectPtr>& slices, const NodeLayout& node) {
   UsableEndpoints cluster;
   UsableEndpoints local;
   for (const api::ObjectPtr& object : slices) {
@@ -51,14 +70,15 @@ PortEndpoints EndpointsOfPort(const corev1::ServicePort& port,
         std::find_if(slice.ports().begin(), slice.ports().end(), [&](const auto& p) {
           return p.name() == port.name() && p.protocol() == port.protocol() && p.port() > 0;
         });
-    if (slice.address_type() != "IPv4" || target == slice.ports().end()) continue;
+    if (slice.address_type() != FamilyName(node.family()) || target == slice.ports().end())
+      continue;
     for (const discoveryv1::Endpoint& endpoint : slice.endpoints()) {
       const auto address =
-          endpoint.addresses().empty() ? std::nullopt : ParseIpv4(endpoint.addresses(0));
+          endpoint.addresses().empty() ? std::nullopt : ParseInFamily(endpoint.addresses(0), node);
       if (!address) continue;
       const Backend backend{*address, static_cast<uint16_t>(target->port())};
       cluster.Add(backend, endpoint.conditions());
-      if (endpoint.node_name() == node_name) local.Add(backend, endpoint.conditions());
+      if (endpoint.node_name() == node.node_name) local.Add(backend, endpoint.conditions());
     }
   }
   PortEndpoints out{{.backends = cluster.Backends()}, {.backends = local.Backends()}};
@@ -77,15 +97,16 @@ void AddNodeRoutes(Frontend frontend, const Balancing& internal, const Balancing
   if (frontend.address != node.host_address()) {
     routes->push_back({.frontend = frontend, .internal = internal, .on_node = true});
   }
-  frontend.address = 0;
+  frontend.address = Ip::Any(node.family());
   if (on_machine) {
     routes->push_back(
         {.frontend = frontend, .external = external, .reserves_port = true, .on_node = true});
   }
 }
 
-// Returns nothing if every client is admitted. A range that is not IPv4 admits none.
-std::optional<std::vector<Subnet>> SourceRangesOf(const corev1::Service& service) {
+// Returns nothing if every client is admitted. A range of the other family admits none.
+std::optional<std::vector<IpPrefix>> SourceRangesOf(const corev1::Service& service,
+                                                    IpFamily family) {
   const auto& field = service.spec().load_balancer_source_ranges();
   std::vector<std::string> texts(field.begin(), field.end());
   const auto& annotations = service.metadata().annotations();
@@ -94,17 +115,18 @@ std::optional<std::vector<Subnet>> SourceRangesOf(const corev1::Service& service
     texts = absl::StrSplit(legacy->second, ',', absl::SkipWhitespace());
   }
   if (texts.empty()) return std::nullopt;
-  std::set<Subnet> ranges;
+  std::set<IpPrefix> ranges;
   for (const std::string& text : texts) {
-    if (const auto range = ParseApiCidr(absl::StripAsciiWhitespace(text))) ranges.insert(*range);
+    const auto range = ParseApiCidr(absl::StripAsciiWhitespace(text));
+    if (range && range->family() == family) ranges.insert(*range);
   }
-  return std::vector<Subnet>(ranges.begin(), ranges.end());
+  return std::vector<IpPrefix>(ranges.begin(), ranges.end());
 }
 
 // The routes of one port at the addresses in the Service's status.
 void AddBalancerRoutes(const corev1::Service& service, Frontend frontend, Balancing internal,
                        Balancing external, const NodeLayout& node, std::vector<PortRoute>* routes) {
-  internal.sources = external.sources = SourceRangesOf(service);
+  internal.sources = external.sources = SourceRangesOf(service, node.family());
   const auto& entries = service.status().load_balancer().ingress();
   if (api::IsBalancedOn(service, api::kOnNodeAddresses)) {
     for (const corev1::PortStatus& port : entries.Get(0).ports()) {
@@ -117,8 +139,8 @@ void AddBalancerRoutes(const corev1::Service& service, Frontend frontend, Balanc
   }
   // As in kube-proxy, this also serves the addresses of other load balancer controllers.
   for (const corev1::LoadBalancerIngress& entry : entries) {
-    frontend.address = ParseIpv4(entry.ip()).value_or(0);
-    if (frontend.address == 0 || entry.ip_mode() == "Proxy") continue;
+    frontend.address = ParseInFamily(entry.ip(), node).value_or(Ip());
+    if (frontend.address.IsUnspecified() || entry.ip_mode() == "Proxy") continue;
     routes->push_back({.frontend = frontend, .internal = internal});
     if (node.primary) routes->back().external = external;
   }
@@ -131,15 +153,15 @@ uint8_t ProtocolNumber(const std::string& name) {
   return name == "SCTP" ? IPPROTO_SCTP : IPPROTO_TCP;
 }
 
-std::optional<Subnet> ParseApiCidr(absl::string_view text) {
+std::optional<IpPrefix> ParseApiCidr(absl::string_view text) {
   const std::optional<api::IpNetwork> network = api::IpNetwork::ParseLoosely(text);
   if (!network) return std::nullopt;
-  const absl::StatusOr<Subnet> subnet = Subnet::Parse(network->ToString());
+  const absl::StatusOr<IpPrefix> subnet = IpPrefix::Parse(network->ToString());
   return subnet.ok() ? std::optional(*subnet) : std::nullopt;
 }
 
-bool IsPodOrServiceAddress(uint32_t address, const NodeLayout& node) {
-  const Subnet subnet{address & node.pods.mask(), node.pods.length};
+bool IsPodOrServiceAddress(const Ip& address, const NodeLayout& node) {
+  const IpPrefix subnet(address, node.pods.length);
   const bool of_pods =
       subnet == node.pods || (node.cluster_pods.length != 0 && node.cluster_pods.Contains(address));
   return node.services.Contains(address) || (of_pods && address != HostAddress(subnet));
@@ -147,7 +169,7 @@ bool IsPodOrServiceAddress(uint32_t address, const NodeLayout& node) {
 
 std::string Frontend::ToString() const {
   const char* name = protocol == IPPROTO_UDP ? "UDP" : protocol == IPPROTO_TCP ? "TCP" : "SCTP";
-  return absl::StrCat(FormatIpv4(address), ":", port, "/", name);
+  return absl::StrCat(address.WithPort(port), "/", name);
 }
 
 bool Balancing::Has(const Backend& backend) const {
@@ -159,14 +181,14 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
                                        const std::optional<Backend>& builtin,
                                        const NodeLayout& node) {
   const corev1::ServiceSpec& spec = service.spec();
-  const std::optional<uint32_t> cluster_ip = ParseIpv4(spec.cluster_ip());
+  const std::optional<Ip> cluster_ip = ClusterIpInFamily(spec, node);
   std::vector<PortRoute> routes;
   if (!cluster_ip ||
       service.metadata().labels().count("service.kubernetes.io/service-proxy-name") != 0) {
     return routes;
   }
   for (const corev1::ServicePort& port : spec.ports()) {
-    PortEndpoints endpoints = EndpointsOfPort(port, slices, node.node_name);
+    PortEndpoints endpoints = EndpointsOfPort(port, slices, node);
     if (builtin) endpoints.cluster = endpoints.local = {.backends = {*builtin}};
     if (spec.session_affinity() == "ClientIP") {
       endpoints.cluster.affinity_seconds = endpoints.local.affinity_seconds =
@@ -182,8 +204,8 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
                       .internal = by_policy(spec.internal_traffic_policy()),
                       .is_cluster_ip = true});
     for (const std::string& text : spec.external_ips()) {
-      frontend.address = ParseIpv4(text).value_or(0);
-      if (frontend.address == 0) continue;
+      frontend.address = ParseInFamily(text, node).value_or(Ip());
+      if (frontend.address.IsUnspecified()) continue;
       routes.push_back({.frontend = frontend, .internal = endpoints.cluster});
       if (node.primary) routes.back().external = external;
     }
@@ -208,13 +230,13 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
 std::vector<PortRoute> RoutesOfHealthCheck(uint16_t port, Backend server, const NodeLayout& node) {
   std::vector<PortRoute> routes;
   const Balancing target{.backends = {server}};
-  AddNodeRoutes({0, IPPROTO_TCP, port}, target, target, node.primary, node, &routes);
+  AddNodeRoutes({Ip(), IPPROTO_TCP, port}, target, target, node.primary, node, &routes);
   return routes;
 }
 
 std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& node) {
   std::vector<PortRoute> routes;
-  const uint32_t address = ParseIpv4(pod.status().pod_ip()).value_or(0);
+  const Ip address = PodIpInFamily(pod.status(), node).value_or(Ip());
   const std::string& phase = pod.status().phase();
   // A pod on the host's network binds its ports itself.
   if (!node.pods.Contains(address) || address == node.host_address() || phase == "Succeeded" ||
@@ -224,13 +246,14 @@ std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& nod
   for (const auto* containers : {&pod.spec().init_containers(), &pod.spec().containers()}) {
     for (const corev1::Container& container : *containers) {
       for (const corev1::ContainerPort& port : container.ports()) {
-        const auto host_ip = ParseIpv4(port.host_ip().empty() ? "0.0.0.0" : port.host_ip());
+        const std::optional<Ip> host_ip =
+            port.host_ip().empty() ? Ip::Any(node.family()) : ParseInFamily(port.host_ip(), node);
         if (port.host_port() == 0 || !host_ip) continue;
         const Balancing target{
             .backends = {{address, static_cast<uint16_t>(port.container_port())}}};
         const Frontend frontend{*host_ip, ProtocolNumber(port.protocol()),
                                 static_cast<uint16_t>(port.host_port())};
-        if (frontend.address == 0) {
+        if (frontend.address.IsUnspecified()) {
           AddNodeRoutes(frontend, target, target, /*on_machine=*/true, node, &routes);
           continue;
         }
@@ -238,7 +261,7 @@ std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& nod
                           .external = target,
                           .reserves_port = frontend.address != node.host_address(),
                           .on_node = true});
-        if (!kLoopbackSubnet.Contains(frontend.address)) routes.back().internal = target;
+        if (!frontend.address.IsLoopback()) routes.back().internal = target;
       }
     }
   }

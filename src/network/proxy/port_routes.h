@@ -1,4 +1,5 @@
-// Turns Services, EndpointSlices and pods into the routes that the Service proxy programs.
+// Turns Services, EndpointSlices and pods into the routes that the Service proxy programs. Each
+// function returns the routes of its layout's family.
 //
 // Threads: any; pure.
 #pragma once
@@ -15,12 +16,12 @@ namespace skiff::network {
 
 // Returns the IPPROTO_ number of "TCP", "UDP" or "SCTP".
 uint8_t ProtocolNumber(const std::string& name);
-// Parses a CIDR as the API accepts it, with host bits or leading zeros. Nothing unless it is IPv4.
-std::optional<Subnet> ParseApiCidr(absl::string_view text);
+// Parses a CIDR as the API accepts it, with host bits or leading zeros.
+std::optional<IpPrefix> ParseApiCidr(absl::string_view text);
 
-// What a client connects to. The address 0 means every address of the host.
+// What a client connects to. The unspecified address means all of the host's in that family.
 struct Frontend {
-  uint32_t address = 0;
+  Ip address;
   uint8_t protocol = 0;  // IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP
   uint16_t port = 0;
 
@@ -29,7 +30,7 @@ struct Frontend {
 };
 
 struct Backend {
-  uint32_t address = 0;
+  Ip address;
   uint16_t port = 0;
   auto operator<=>(const Backend&) const = default;
 };
@@ -41,7 +42,7 @@ struct Balancing {
   // and other nodes have endpoints, as kube-proxy does.
   bool drop = false;
   // If set, connections from other clients are dropped (loadBalancerSourceRanges).
-  std::optional<std::vector<Subnet>> sources = std::nullopt;
+  std::optional<std::vector<IpPrefix>> sources = std::nullopt;
 
   bool Has(const Backend& backend) const;
   bool operator==(const Balancing&) const = default;
@@ -64,7 +65,7 @@ struct PortRoute {
 
 // Returns whether `address` is reserved for pods, their gateways or ClusterIPs, so that no host
 // port, external IP or load balancer may use it.
-bool IsPodOrServiceAddress(uint32_t address, const NodeLayout& node);
+bool IsPodOrServiceAddress(const Ip& address, const NodeLayout& node);
 
 // `slices` are the Service's EndpointSlices. If `builtin` is set, it is the only endpoint, whatever
 // the slices say: the API server and DNS are served by Skiff itself.

@@ -19,7 +19,7 @@ constexpr size_t kSpareActions = 1024;
 
 NftTuple KeyOf(const Frontend& frontend) {
   NftTuple key;
-  if (frontend.address != 0) key.Address(frontend.address);
+  if (!frontend.address.IsUnspecified()) key.Address(frontend.address);
   return key.Protocol(frontend.protocol).Port(frontend.port);
 }
 
@@ -43,8 +43,9 @@ struct ProxyTables::Changes {
   bool affinity = false;
 };
 
-ProxyTables::ProxyTables(const NodeNamespace* node, NetlinkSocket* host, NetlinkSocket* inside)
-    : node_(node), host_(host), inside_(inside) {}
+ProxyTables::ProxyTables(const NodeNamespace* node, const NodeLayout* layout, NetlinkSocket* host,
+                         NetlinkSocket* inside)
+    : node_(node), layout_(layout), host_(host), inside_(inside) {}
 
 void ProxyTables::Set(const std::string& owner, std::vector<PortRoute> routes) {
   std::ranges::stable_sort(routes, {}, &PortRoute::frontend);
@@ -120,14 +121,16 @@ uint16_t ProxyTables::FreeEntryPort(const Frontend& frontend) const {
   const uint64_t hash = Fnv1a(KeyOf(frontend).bytes()) >> 1;
   for (uint32_t i = 0; i < kEntryPortCount; ++i) {
     const auto port = static_cast<uint16_t>(kFirstEntryPort + (hash + i) % kEntryPortCount);
-    if (!programmed_.contains({node_->layout().router(), frontend.protocol, port})) return port;
+    if (!programmed_.contains({layout_->router(), frontend.protocol, port})) return port;
   }
   return 0;
 }
 
 void ProxyTables::Publish(const Frontend& frontend, const Balancing* wanted, Changes* changes) {
-  const uint32_t router = node_->layout().router();
-  const char* const map = frontend.address == 0 ? kMachinePortsMap : kAddressPortsMap;
+  const Ip router = layout_->router();
+  const bool everywhere = frontend.address.IsUnspecified();
+  const bool refused_on_loopback = everywhere && layout_->is_v6();
+  const char* const map = everywhere ? kMachinePortsMap : kAddressPortsMap;
   auto entry = entry_ports_.find(frontend);
   const bool published = entry != entry_ports_.end();
   if (!published) {
@@ -142,36 +145,39 @@ void ProxyTables::Publish(const Frontend& frontend, const Balancing* wanted, Cha
     ++entry_port_counts_[frontend.protocol];
     entry = entry_ports_.emplace(frontend, port).first;
     changes->host.AddElement(map, {KeyOf(frontend), ValueOf({router, port})});
+    if (refused_on_loopback) changes->host.AddElement(kLoopbackPortsSet, {KeyOf(frontend)});
   }
   Program({router, frontend.protocol, entry->second}, wanted, changes);
   if (wanted == nullptr) {
     changes->host.DeleteElement(map, KeyOf(frontend));
+    if (refused_on_loopback) changes->host.DeleteElement(kLoopbackPortsSet, KeyOf(frontend));
     entry_ports_.erase(entry);
     --entry_port_counts_[frontend.protocol];
   }
   changes->host_udp |= frontend.protocol == IPPROTO_UDP && (!published || wanted == nullptr);
 }
 
-bool ProxyTables::SetDirectPeers(const std::set<Subnet>& pods) {
-  std::set<uint32_t> bases;
-  for (const Subnet& subnet : pods) bases.insert(subnet.base);
+bool ProxyTables::SetDirectPeers(const std::set<IpPrefix>& pods) {
+  std::set<Ip> bases;
+  for (const IpPrefix& subnet : pods) bases.insert(subnet.base);
   return std::exchange(direct_peers_, bases) != bases;
 }
 
 absl::Status ProxyTables::ProgramDirectPeers(bool rebuild, Changes* changes) {
-  if (!node_->layout().direct_subnet) return absl::OkStatus();
+  if (!layout_->direct_subnet) return absl::OkStatus();
   if (!direct_peers_) {
     SKIFF_ASSIGN_OR_RETURN(const auto kept, ListNftElements(host_, node_->name(), kDirectPeersSet));
     direct_peers_.emplace();
-    for (const NftElement& element : kept) direct_peers_->insert(element.key.AddressAt(0));
+    for (const NftElement& element : kept)
+      direct_peers_->insert(element.key.IpAt(0, IpFamily::kIpv4));
   }
   if (rebuild) programmed_peers_.clear();
   if (*direct_peers_ == programmed_peers_) return absl::OkStatus();
-  for (const uint32_t base : programmed_peers_) {
+  for (const Ip& base : programmed_peers_) {
     if (direct_peers_->contains(base)) continue;
     changes->host.DeleteElement(kDirectPeersSet, NftTuple().Address(base));
   }
-  for (const uint32_t base : *direct_peers_) {
+  for (const Ip& base : *direct_peers_) {
     if (programmed_peers_.contains(base)) continue;
     changes->host.AddElement(kDirectPeersSet, {NftTuple().Address(base)});
   }
@@ -180,13 +186,14 @@ absl::Status ProxyTables::ProgramDirectPeers(bool rebuild, Changes* changes) {
 }
 
 absl::Status ProxyTables::Flush() {
-  Changes changes{NftBatch(kNodeTable), NftBatch(node_->name())};
+  const IpFamily family = layout_->family();
+  Changes changes{NftBatch(kNodeTable, family), NftBatch(node_->name(), family)};
   const bool rebuild = rebuild_ || actions_.size() > programmed_.size() + kSpareActions;
   std::vector<NftElement> affinities;
   if (rebuild) {
-    SKIFF_ASSIGN_OR_RETURN(affinities, ListNftElements(inside_, kNodeTable, kAffinityMap));
-    ResetNodeTable(node_->layout(), &changes.inside);
-    ResetHostTable(node_->layout(), node_->name(), &changes.host);
+    SKIFF_ASSIGN_OR_RETURN(affinities, ListNftElements(inside_, kNodeTable, kAffinityMap, family));
+    ResetNodeTable(*layout_, &changes.inside);
+    ResetHostTable(*layout_, node_->name(), &changes.host);
     programmed_.clear();
     entry_ports_.clear();
     entry_port_counts_.clear();
@@ -197,7 +204,7 @@ absl::Status ProxyTables::Flush() {
   SKIFF_RETURN_IF_ERROR(ProgramDirectPeers(rebuild, &changes));
   for (const Frontend& frontend : std::exchange(dirty_, {})) {
     // The router address is reserved for entry ports.
-    if (frontend.address == node_->layout().router()) continue;
+    if (frontend.address == layout_->router()) continue;
     const auto [internal, external] = Winners(frontend);
     Program(frontend, internal, &changes);
     Publish(frontend, external, &changes);
@@ -226,16 +233,20 @@ absl::Status ProxyTables::Commit(Changes* changes) {
 }
 
 bool ProxyTables::AffinityHolds(const NftElement& element) const {
+  const IpFamily family = layout_->family();
+  const size_t words = AddressBits(family) / 32;
+  const NftTuple& key = element.key;
   const auto found = programmed_.find(
-      {element.key.AddressAt(1), element.key.ProtocolAt(2), element.key.PortAt(3)});
+      {key.IpAt(words, family), key.ProtocolAt(2 * words), key.PortAt(2 * words + 1)});
   return found != programmed_.end() && ActionOf(found->second).affinity_seconds != 0 &&
-         found->second.Has({element.value.AddressAt(0), element.value.PortAt(1)});
+         found->second.Has({element.value.IpAt(0, family), element.value.PortAt(words)});
 }
 
 // An element that expires in between fails the batch, and the rebuild that follows drops the rest.
 absl::Status ProxyTables::DeleteStaleAffinity() {
-  SKIFF_ASSIGN_OR_RETURN(const auto elements, ListNftElements(inside_, kNodeTable, kAffinityMap));
-  NftBatch batch(kNodeTable);
+  SKIFF_ASSIGN_OR_RETURN(const auto elements,
+                         ListNftElements(inside_, kNodeTable, kAffinityMap, layout_->family()));
+  NftBatch batch(kNodeTable, layout_->family());
   for (const NftElement& element : elements) {
     if (!AffinityHolds(element)) batch.DeleteElement(kAffinityMap, element.key);
   }
@@ -243,7 +254,7 @@ absl::Status ProxyTables::DeleteStaleAffinity() {
 }
 
 absl::Status ProxyTables::DeleteStaleFlows() {
-  return DeleteUdpFlows(inside_, [&](const UdpFlow& flow) {
+  return DeleteUdpFlows(inside_, layout_->family(), [&](const UdpFlow& flow) {
     const auto found = programmed_.find({flow.address, IPPROTO_UDP, flow.port});
     if (found == programmed_.end()) return flow.translated() && flow.port != kVxlanPort;
     return !found->second.Has({flow.target_address, flow.target_port});
@@ -252,19 +263,20 @@ absl::Status ProxyTables::DeleteStaleFlows() {
 
 absl::Status ProxyTables::DeleteStaleHostFlows() {
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open(node_->host()));
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<LinkAddress> addresses, routing.Addresses());
-  const auto is_local = [&](uint32_t address) {
-    return kLoopbackSubnet.Contains(address) ||
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<LinkAddress> addresses,
+                         routing.Addresses(layout_->family()));
+  const auto is_local = [&](const Ip& address) {
+    return address.IsLoopback() ||
            std::any_of(addresses.begin(), addresses.end(),
                        [&](const LinkAddress& local) { return local.address == address; });
   };
-  return DeleteUdpFlows(host_, [&](const UdpFlow& flow) {
+  return DeleteUdpFlows(host_, layout_->family(), [&](const UdpFlow& flow) {
     auto entry = entry_ports_.find({flow.address, IPPROTO_UDP, flow.port});
     if (entry == entry_ports_.end() && is_local(flow.address)) {
-      entry = entry_ports_.find({0, IPPROTO_UDP, flow.port});
+      entry = entry_ports_.find({Ip::Any(layout_->family()), IPPROTO_UDP, flow.port});
     }
     if (!flow.translated()) return entry != entry_ports_.end();
-    return flow.target_address == node_->layout().router() &&
+    return flow.target_address == layout_->router() &&
            (entry == entry_ports_.end() || entry->second != flow.target_port);
   });
 }

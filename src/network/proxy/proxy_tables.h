@@ -1,5 +1,5 @@
-// Keeps the Service proxy's nftables maps equal to a set of routes. A flush sends only the elements
-// that have changed.
+// Keeps the Service proxy's nftables maps of one family equal to a set of routes. A flush sends
+// only the elements that have changed.
 //
 // Threads: one at a time. Flush blocks on the kernel.
 #pragma once
@@ -19,15 +19,17 @@ namespace skiff::network {
 
 class ProxyTables {
  public:
-  // `node` outlives this. The sockets are of the family NETLINK_NETFILTER.
-  ProxyTables(const NodeNamespace* node, NetlinkSocket* host, NetlinkSocket* inside);
+  // `layout` is one of `node`, which outlives this. The sockets are of the family
+  // NETLINK_NETFILTER.
+  ProxyTables(const NodeNamespace* node, const NodeLayout* layout, NetlinkSocket* host,
+              NetlinkSocket* inside);
 
   // Replaces the routes of one object. If several owners have a route with one frontend, a
   // ClusterIP wins, and then the owner whose name sorts first.
   void Set(const std::string& owner, std::vector<PortRoute> routes);
   // Replaces the pod subnets whose traffic the host forwards without NAT, and returns whether they
   // have changed. Only for a node with direct routing. Until the first call, the kernel's are kept.
-  bool SetDirectPeers(const std::set<Subnet>& pods);
+  bool SetDirectPeers(const std::set<IpPrefix>& pods);
   // Returns whether the kernel has those subnets.
   bool DirectPeersProgrammed() const { return !rebuild_ && direct_peers_ == programmed_peers_; }
   // The next flush replaces both tables, each in one transaction. So does the first flush, and the
@@ -55,6 +57,7 @@ class ProxyTables {
   absl::Status DeleteStaleHostFlows();
 
   const NodeNamespace* const node_;
+  const NodeLayout* const layout_;
   NetlinkSocket* const host_;
   NetlinkSocket* const inside_;
 
@@ -62,7 +65,7 @@ class ProxyTables {
   std::map<std::string, std::vector<PortRoute>> routes_;  // Each is sorted by frontend.
   std::map<Frontend, std::set<std::string>> owners_;
   std::set<Frontend> dirty_;
-  std::optional<std::set<uint32_t>> direct_peers_;
+  std::optional<std::set<Ip>> direct_peers_;
   bool rebuild_ = true;
   bool flushed_ = false;
 
@@ -73,7 +76,7 @@ class ProxyTables {
   std::set<Frontend> starved_;                     // These wait for an entry port.
   std::set<std::string> starved_owners_;
   std::map<ProxyAction, uint32_t> actions_;
-  std::set<uint32_t> programmed_peers_;
+  std::set<Ip> programmed_peers_;
 };
 
 }  // namespace skiff::network

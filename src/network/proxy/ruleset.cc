@@ -32,9 +32,71 @@ void AddNodeSets(const NodeLayout& node, NftBatch* batch) {
   batch->AddSet({.name = kRememberMap, .key = {kMark}, .verdicts = true});
   // nftables cannot compare two fields, so this set holds every pod address paired with itself.
   batch->AddSet({kHairpinSet, {kAddress, kAddress}});
-  for (uint32_t pod = node.host_address() + 1; node.pods.Contains(pod + 1); ++pod) {
+  for (Ip pod = node.host_address() + 1; pod < node.returning_address(); pod = pod + 1) {
     batch->AddElement(kHairpinSet, {NftTuple().Address(pod).Address(pod)});
   }
+}
+
+void AddRefuseChain(NftBatch* batch) {
+  batch->AddChain("refuse");
+  batch->AddRule("refuse", batch->Rule().Protocol(IPPROTO_TCP).RejectWithTcpReset());
+  batch->AddRule("refuse", batch->Rule().RejectWithPortUnreachable());
+}
+
+// IPv6 has no rp_filter. Without this rule a pod could use a source that a policy admits.
+void AddSourceCheck(NftBatch* batch) {
+  constexpr int kBeforeConntrack = -300;
+  batch->AddBaseChain("source_check", "filter", NftHook::kPrerouting, kBeforeConntrack);
+  batch->AddRule("source_check",
+                 batch->Rule().InputInterface(kAnyPodLink).FailsReversePath().Drop());
+}
+
+// Refuses the connections to ::1 that would otherwise wait at the socket that reserves the port,
+// so that a client of "localhost" goes on to 127.0.0.1.
+void AddLoopbackRefusal(const std::string& chain, NftBatch* batch) {
+  const IpPrefix loopback = IpPrefix::Loopback(IpFamily::kIpv6);
+  batch->AddSet({kLoopbackPortsSet, {NftType::kProtocol, NftType::kPort}});
+  AddRefuseChain(batch);
+  batch->AddRule(chain, batch->Rule()
+                            .Address(kDestination, loopback)
+                            .Load({kProtocolField, kPortField})
+                            .InSet(kLoopbackPortsSet)
+                            .Goto("refuse"));
+}
+
+void AddHostSourceNat(const NodeLayout& node, const std::string& host_link, NftBatch* batch) {
+  const std::string out = "postrouting";
+  batch->AddBaseChain(out, "nat", NftHook::kPostrouting, kSnatPriority);
+  if (node.direct_subnet) {
+    batch->AddRule(out, batch->Rule()
+                            .InputInterface(host_link)
+                            .LoadMasked(kDestination, node.pods.mask())
+                            .InSet(kDirectPeersSet)
+                            .Accept());
+  }
+  if (node.is_v6() && node.ipv6_routed) {
+    // The reply to a pod on another machine would take the overlay, and miss the host's DNAT.
+    batch->AddRule(out, batch->Rule()
+                            .OutputInterface(host_link)
+                            .WasDnatted()
+                            .Address(kSource, node.cluster_pods)
+                            .Address(kSource, node.host_address(), kNot)
+                            .Snat(node.returning_address()));
+  } else {
+    batch->AddRule(
+        out,
+        batch->Rule().InputInterface(host_link).OutputInterface(kAnyHostLink, kNot).Masquerade());
+  }
+  // Replies to these two kinds of client would not pass the host's DNAT otherwise.
+  batch->AddRule(out, batch->Rule()
+                          .OutputInterface(host_link)
+                          .Address(kSource, IpPrefix::Loopback(node.family()))
+                          .Masquerade());
+  batch->AddRule(out, batch->Rule()
+                          .OutputInterface(host_link)
+                          .InputInterface(kAnyHostLink)
+                          .WasDnatted()
+                          .Snat(node.returning_address()));
 }
 
 }  // namespace
@@ -42,36 +104,36 @@ void AddNodeSets(const NodeLayout& node, NftBatch* batch) {
 void ResetNodeTable(const NodeLayout& node, NftBatch* batch) {
   batch->ResetTable();
   AddNodeSets(node, batch);
-  batch->AddChain("refuse");
-  batch->AddRule("refuse", NftRule().Protocol(IPPROTO_TCP).RejectWithTcpReset());
-  batch->AddRule("refuse", NftRule().RejectWithPortUnreachable());
+  if (node.is_v6()) AddSourceCheck(batch);
+  AddRefuseChain(batch);
 
   const std::string in = "prerouting";
   batch->AddBaseChain(in, "nat", NftHook::kPrerouting, kDnatPriority);
   // VXLAN packets from a node on the same machine come to the router address and go back to the
   // host's socket (vxlan/overlay.h says why). Any that are meant for another router would loop.
-  batch->AddRule(in, NftRule()
+  batch->AddRule(in, batch->Rule()
                          .DestinationPort(IPPROTO_UDP, kVxlanPort)
                          .InputInterface(kUplinkName)
-                         .Address(kDestination, {node.router(), 32})
+                         .Address(kDestination, node.router())
                          .Dnat(node.host_address()));
-  batch->AddRule(in, NftRule()
+  batch->AddRule(in, batch->Rule()
                          .DestinationPort(IPPROTO_UDP, kVxlanPort)
-                         .MaskedAddress(kDestination, ~node.pods.mask(), 0, NftMatch::kIs)
+                         .MaskedAddress(kDestination, Ip(node.family(), ~node.pods.mask().value()),
+                                        Ip::Any(node.family()), NftMatch::kIs)
                          .Drop());
-  batch->AddRule(
-      in,
-      NftRule().Load({kDestination, kProtocolField, kPortField}).ConnectionMarkFrom(kServicesMap));
-  batch->AddRule(in, NftRule().Load({NftField::kConnectionMark}).VerdictFrom(kActionsMap));
-  batch->AddRule(in, NftRule().Address(kDestination, node.services).Goto("refuse"));
+  batch->AddRule(in, batch->Rule()
+                         .Load({kDestination, kProtocolField, kPortField})
+                         .ConnectionMarkFrom(kServicesMap));
+  batch->AddRule(in, batch->Rule().Load({NftField::kConnectionMark}).VerdictFrom(kActionsMap));
+  batch->AddRule(in, batch->Rule().Address(kDestination, node.services).Goto("refuse"));
 
   // The client's address is kept unless the reply would not come back through this namespace.
   const std::string out = "postrouting";
   batch->AddBaseChain(out, "nat", NftHook::kPostrouting, kSnatPriority);
-  batch->AddRule(out, NftRule().Load({NftField::kConnectionMark}).VerdictFrom(kRememberMap));
-  batch->AddRule(out,
-                 NftRule().Load({kSource, kDestination}).InSet(kHairpinSet).Snat(node.router()));
-  batch->AddRule(out, NftRule()
+  batch->AddRule(out, batch->Rule().Load({NftField::kConnectionMark}).VerdictFrom(kRememberMap));
+  batch->AddRule(
+      out, batch->Rule().Load({kSource, kDestination}).InSet(kHairpinSet).Snat(node.router()));
+  batch->AddRule(out, batch->Rule()
                           .WasDnatted()
                           .InputInterface(kAnyPodLink, kNot)
                           .OutputInterface(kAnyPodLink, kNot)
@@ -87,29 +149,29 @@ void AddProxyAction(const ProxyAction& action, uint32_t number, NftBatch* batch)
   if (action.sources) {
     const std::string filter = absl::StrCat("sources_", number);
     batch->AddChain(filter);
-    for (const Subnet& range : *action.sources) {
-      batch->AddRule(filter, NftRule().Address(kSource, range).Return());
+    for (const IpPrefix& range : *action.sources) {
+      batch->AddRule(filter, batch->Rule().Address(kSource, range).Return());
     }
-    batch->AddRule(filter, NftRule().Drop());
-    batch->AddRule(chain, NftRule().Jump(filter));
+    batch->AddRule(filter, batch->Rule().Drop());
+    batch->AddRule(chain, batch->Rule().Jump(filter));
   }
   if (action.backends == 0) {
-    batch->AddRule(chain, action.drop ? NftRule().Drop() : NftRule().Goto("refuse"));
+    batch->AddRule(chain, action.drop ? batch->Rule().Drop() : batch->Rule().Goto("refuse"));
     return;
   }
   if (action.affinity_seconds != 0) {
-    batch->AddRule(
-        chain,
-        NftRule().Load({kSource, kDestination, kProtocolField, kPortField}).DnatFrom(kAffinityMap));
+    batch->AddRule(chain, batch->Rule()
+                              .Load({kSource, kDestination, kProtocolField, kPortField})
+                              .DnatFrom(kAffinityMap));
     const std::string remember = "remember_" + chain;
     batch->AddChain(remember);
-    batch->AddRule(remember, NftRule()
+    batch->AddRule(remember, batch->Rule()
                                  .Load({kSource, NftField::kOriginalAddress, kProtocolField,
                                         NftField::kOriginalPort})
                                  .RememberDestination(kAffinityMap, action.affinity_seconds));
     batch->AddElement(kRememberMap, {.key = NftTuple().Mark(number), .chain = remember});
   }
-  batch->AddRule(chain, NftRule()
+  batch->AddRule(chain, batch->Rule()
                             .Load({kDestination, kProtocolField, kPortField})
                             .AppendRandom(action.backends)
                             .DnatFrom(kEndpointsMap));
@@ -129,52 +191,38 @@ void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBat
     batch->AddBaseChain(exact, "nat", hook, kDnatPriority - 2);
     batch->AddBaseChain(any, "nat", hook, kDnatPriority - 1);
     if (hook == NftHook::kPrerouting) {
-      batch->AddRule(exact, NftRule().Address(kDestination, kLoopbackSubnet).Accept());
+      batch->AddRule(
+          exact, batch->Rule().Address(kDestination, IpPrefix::Loopback(node.family())).Accept());
+    } else if (node.is_v6()) {
+      AddLoopbackRefusal(any, batch);
     }
     batch->AddRule(
         exact,
-        NftRule().Load({kDestination, kProtocolField, kPortField}).DnatFrom(kAddressPortsMap));
-    batch->AddRule(any, NftRule()
+        batch->Rule().Load({kDestination, kProtocolField, kPortField}).DnatFrom(kAddressPortsMap));
+    batch->AddRule(any, batch->Rule()
                             .DestinationIsLocal()
                             .Load({kProtocolField, kPortField})
                             .DnatFrom(kMachinePortsMap));
   }
 
-  const std::string out = "postrouting";
-  batch->AddBaseChain(out, "nat", NftHook::kPostrouting, kSnatPriority);
-  if (node.direct_subnet) {
-    batch->AddRule(out, NftRule()
-                            .InputInterface(host_link)
-                            .LoadMasked(kDestination, node.pods.mask())
-                            .InSet(kDirectPeersSet)
-                            .Accept());
-  }
-  batch->AddRule(
-      out, NftRule().InputInterface(host_link).OutputInterface(kAnyHostLink, kNot).Masquerade());
-  // Replies to these two kinds of client would not pass the host's DNAT otherwise.
-  batch->AddRule(
-      out, NftRule().OutputInterface(host_link).Address(kSource, kLoopbackSubnet).Masquerade());
-  batch->AddRule(out, NftRule()
-                          .OutputInterface(host_link)
-                          .InputInterface(kAnyHostLink)
-                          .WasDnatted()
-                          .Snat(node.returning_address()));
+  AddHostSourceNat(node, host_link, batch);
 
   batch->AddBaseChain("forward", "filter", NftHook::kForward, 0);
   // A route may have a smaller MTU than pods, as that of a VPN does. With the route's MSS in the
   // handshake, TCP does not depend on ICMP errors, which many networks drop.
-  batch->AddRule("forward", NftRule().InputInterface(host_link).ClampTcpMss());
-  batch->AddRule("forward", NftRule().OutputInterface(host_link).ClampTcpMss());
+  batch->AddRule("forward", batch->Rule().InputInterface(host_link).ClampTcpMss());
+  batch->AddRule("forward", batch->Rule().OutputInterface(host_link).ClampTcpMss());
   // Forwarding is on, but other machines reach only what is published. No pod may send VXLAN.
-  batch->AddRule("forward", NftRule()
+  batch->AddRule("forward", batch->Rule()
                                 .DestinationPort(IPPROTO_UDP, kVxlanPort)
-                                .Address(kDestination, {node.router(), 32})
+                                .Address(kDestination, node.router())
                                 .Drop());
   if (node.direct_subnet) {
-    batch->AddRule("forward",
-                   NftRule().LoadMasked(kSource, node.pods.mask()).InSet(kDirectPeersSet).Accept());
+    batch->AddRule(
+        "forward",
+        batch->Rule().LoadMasked(kSource, node.pods.mask()).InSet(kDirectPeersSet).Accept());
   }
-  batch->AddRule("forward", NftRule()
+  batch->AddRule("forward", batch->Rule()
                                 .NewConnection()
                                 .OutputInterface(host_link)
                                 .InputInterface(kAnyHostLink, kNot)

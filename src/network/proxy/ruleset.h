@@ -1,5 +1,5 @@
-// The fixed part of the Service proxy's two nftables tables. Services are elements of their maps,
-// so a connection costs the same lookups however many Services there are.
+// The fixed part of the Service proxy's two nftables tables in each family. Services are elements
+// of their maps, so a connection costs the same lookups however many Services there are.
 //
 // Threads: any; pure.
 #pragma once
@@ -25,6 +25,9 @@ inline constexpr char kAffinityMap[] = "affinity";    // client . frontend : bac
 inline constexpr char kAddressPortsMap[] = "address_ports";  // frontend : entry
 inline constexpr char kMachinePortsMap[] = "machine_ports";  // protocol . port : entry
 
+// IPv6 has no route_localnet, so connections to ::1 at these ports of machine_ports are refused.
+inline constexpr char kLoopbackPortsSet[] = "loopback_ports";
+
 // With direct routing, the host's table has the first address of each direct peer's pod subnet.
 inline constexpr char kDirectPeersSet[] = "direct_peers";
 
@@ -33,7 +36,7 @@ struct ProxyAction {
   uint32_t backends = 0;
   uint32_t affinity_seconds = 0;
   bool drop = false;
-  std::optional<std::vector<Subnet>> sources = std::nullopt;  // If set, the only clients.
+  std::optional<std::vector<IpPrefix>> sources = std::nullopt;  // If set, the only clients.
   auto operator<=>(const ProxyAction&) const = default;
 };
 

@@ -1,5 +1,7 @@
 #include "network/proxy/service_proxy.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
@@ -18,11 +20,10 @@ std::string ServiceKeyOfSlice(const api::Object& slice) {
 
 }  // namespace
 
-ServiceProxy::ServiceProxy(const NodeNamespace* node, ProxyTables* tables, client::Client* client,
-                           Executor* loop, client::EventRecorder* events, Logger logger,
-                           std::function<void()> programmed)
+ServiceProxy::ServiceProxy(const NodeNamespace* node, NetlinkSocket* host, NetlinkSocket* inside,
+                           client::Client* client, Executor* loop, client::EventRecorder* events,
+                           Logger logger, std::function<void()> programmed)
     : node_(node),
-      tables_(tables),
       loop_(loop),
       events_(events),
       logger_(std::move(logger)),
@@ -30,8 +31,10 @@ ServiceProxy::ServiceProxy(const NodeNamespace* node, ProxyTables* tables, clien
       services_(client, loop, api::ResourceOf<corev1::Service>()),
       slices_(client, loop, api::ResourceOf<discoveryv1::EndpointSlice>()),
       pods_(client, loop, api::ResourceOf<corev1::Pod>(),
-            {.field_selector = "spec.nodeName=" + node->layout().node_name}),
-      claims_(node, events) {
+            {.field_selector = "spec.nodeName=" + node->layout().node_name}) {
+  for (const NodeLayout& layout : node->layouts()) {
+    families_.emplace_back(node, &layout, host, inside, events);
+  }
   services_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (before || now) dirty_services_.insert(client::Informer::KeyOf(now ? *now : *before));
     ScheduleSync();
@@ -49,13 +52,15 @@ ServiceProxy::~ServiceProxy() {
 }
 
 void ServiceProxy::SetBuiltinBackend(const std::string& service, Backend backend) {
-  builtin_[service] = backend;
+  for (Family& family : families_) {
+    if (family.layout.family() == backend.address.family()) family.builtin[service] = backend;
+  }
   dirty_services_.insert(service);
   ScheduleSync();
 }
 
 void ServiceProxy::Rebuild() {
-  tables_->Invalidate();
+  for (Family& family : families_) family.tables.Invalidate();
   ScheduleSync();
 }
 
@@ -70,9 +75,11 @@ void ServiceProxy::ResyncPods() {
   ScheduleSync();
 }
 
-bool ServiceProxy::AdmitDirectPeers(const std::set<Subnet>& pods) {
-  if (tables_->SetDirectPeers(pods)) ScheduleSync();
-  return tables_->DirectPeersProgrammed();
+bool ServiceProxy::AdmitDirectPeers(const std::set<IpPrefix>& pods) {
+  ProxyTables& ipv4 =
+      (families_.front().layout.is_v6() ? families_.back() : families_.front()).tables;
+  if (ipv4.SetDirectPeers(pods)) ScheduleSync();
+  return ipv4.DirectPeersProgrammed();
 }
 
 void ServiceProxy::OnSlice(const api::ObjectPtr& before, const api::ObjectPtr& now) {
@@ -93,7 +100,10 @@ void ServiceProxy::OnSlice(const api::ObjectPtr& before, const api::ObjectPtr& n
 void ServiceProxy::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
   if (before == nullptr && now == nullptr) return ScheduleSync();  // The informer has synced.
   for (const api::ObjectPtr& pod : {before, now}) {
-    if (pod == nullptr || RoutesOfPod(pod->As<corev1::Pod>(), node_->layout()).empty()) continue;
+    const auto has_routes = [&](const NodeLayout& layout) {
+      return !RoutesOfPod(pod->As<corev1::Pod>(), layout).empty();
+    };
+    if (pod == nullptr || std::ranges::none_of(node_->layouts(), has_routes)) continue;
     dirty_pods_.insert(client::Informer::KeyOf(*pod));
     ScheduleSync();
   }
@@ -111,9 +121,12 @@ void ServiceProxy::Sync() {
   if (!services_.synced() || !slices_.synced() || !pods_.synced()) return;
   for (const std::string& key : std::exchange(dirty_services_, {})) SyncService(key);
   for (const std::string& key : std::exchange(dirty_pods_, {})) SyncPod(key);
-  const absl::Status flushed = tables_->Flush();
+  absl::Status flushed;
+  for (Family& family : families_) {
+    flushed.Update(family.tables.Flush());
+    ReportUnpublished(&family.tables);
+  }
   if (!flushed.ok()) logger_.Error("cannot program Services: %s", flushed.message());
-  ReportUnpublished();
   // An object stays dirty while one of its ports is taken.
   if (retry_timer_ == 0 && (!flushed.ok() || !dirty_services_.empty() || !dirty_pods_.empty())) {
     retry_timer_ = loop_->PostAfter(kProxyRetry, [this] {
@@ -126,35 +139,44 @@ void ServiceProxy::Sync() {
 
 void ServiceProxy::SyncService(const std::string& key) {
   const api::ObjectPtr service = services_.Get(key);
-  std::vector<PortRoute> routes;
   std::vector<api::ObjectPtr> slices;
-  if (service != nullptr) {
-    if (const auto found = slices_of_service_.find(key); found != slices_of_service_.end()) {
-      for (const std::string& slice : found->second) slices.push_back(slices_.Get(slice));
-    }
-    std::optional<Backend> builtin;
-    if (const auto found = builtin_.find(key); found != builtin_.end()) builtin = found->second;
-    routes = RoutesOfService(service->As<corev1::Service>(), slices, builtin, node_->layout());
-  }
-  if (extend_) {
-    for (PortRoute& route : extend_(key, service, slices)) routes.push_back(std::move(route));
+  if (const auto found = slices_of_service_.find(key);
+      service != nullptr && found != slices_of_service_.end()) {
+    for (const std::string& slice : found->second) slices.push_back(slices_.Get(slice));
   }
   const std::string owner = "services/" + key;
-  if (!claims_.Update(owner, service, &routes)) dirty_services_.insert(key);
-  tables_->Set(owner, std::move(routes));
+  for (Family& family : families_) {
+    std::vector<PortRoute> routes;
+    if (service != nullptr) {
+      std::optional<Backend> builtin;
+      if (const auto found = family.builtin.find(key); found != family.builtin.end()) {
+        builtin = found->second;
+      }
+      routes = RoutesOfService(service->As<corev1::Service>(), slices, builtin, family.layout);
+    }
+    if (extend_) {
+      for (PortRoute& route : extend_(key, service, slices, family.layout)) {
+        routes.push_back(std::move(route));
+      }
+    }
+    if (!family.claims.Update(owner, service, &routes)) dirty_services_.insert(key);
+    family.tables.Set(owner, std::move(routes));
+  }
 }
 
 void ServiceProxy::SyncPod(const std::string& key) {
   const api::ObjectPtr pod = pods_.Get(key);
-  std::vector<PortRoute> routes;
-  if (pod != nullptr) routes = RoutesOfPod(pod->As<corev1::Pod>(), node_->layout());
   const std::string owner = "pods/" + key;
-  if (!claims_.Update(owner, pod, &routes)) dirty_pods_.insert(key);
-  tables_->Set(owner, std::move(routes));
+  for (Family& family : families_) {
+    std::vector<PortRoute> routes;
+    if (pod != nullptr) routes = RoutesOfPod(pod->As<corev1::Pod>(), family.layout);
+    if (!family.claims.Update(owner, pod, &routes)) dirty_pods_.insert(key);
+    family.tables.Set(owner, std::move(routes));
+  }
 }
 
-void ServiceProxy::ReportUnpublished() {
-  for (const std::string& owner : tables_->TakeOwnersWithoutEntryPort()) {
+void ServiceProxy::ReportUnpublished(ProxyTables* tables) {
+  for (const std::string& owner : tables->TakeOwnersWithoutEntryPort()) {
     absl::string_view key = owner;
     const client::Informer& informer = absl::ConsumePrefix(&key, "pods/") ? pods_ : services_;
     if (&informer == &services_) absl::ConsumePrefix(&key, "services/");

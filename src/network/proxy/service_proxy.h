@@ -4,6 +4,7 @@
 // Threads: the loop's.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -20,18 +21,19 @@ namespace skiff::network {
 class ServiceProxy {
  public:
   // Everything given outlives it. `programmed` is called after each attempt to program the kernel.
-  ServiceProxy(const NodeNamespace* node, ProxyTables* tables, client::Client* client,
-               Executor* loop, client::EventRecorder* events, Logger logger,
+  // The sockets are of the family NETLINK_NETFILTER.
+  ServiceProxy(const NodeNamespace* node, NetlinkSocket* host, NetlinkSocket* inside,
+               client::Client* client, Executor* loop, client::EventRecorder* events, Logger logger,
                std::function<void()> programmed);
   ~ServiceProxy();
 
   // Sends the traffic of the Service "NAMESPACE/NAME" to `backend` instead of its endpoints.
   void SetBuiltinBackend(const std::string& service, Backend backend);
   // `extend` is called with every changed Service, null if it is gone, and with its EndpointSlices.
-  // It returns further routes of that Service.
-  using Extension =
-      std::function<std::vector<PortRoute>(const std::string& key, const api::ObjectPtr& service,
-                                           const std::vector<api::ObjectPtr>& slices)>;
+  // It returns further routes of that Service in the family of `layout`.
+  using Extension = std::function<std::vector<PortRoute>(
+      const std::string& key, const api::ObjectPtr& service,
+      const std::vector<api::ObjectPtr>& slices, const NodeLayout& layout)>;
   void SetExtension(Extension extend) { extend_ = std::move(extend); }
   // Replaces the tables, after somebody else has changed them.
   void Rebuild();
@@ -41,19 +43,29 @@ class ServiceProxy {
   void ResyncPods();
   // Has the host's table admit these directly routed pod subnets. Returns whether it does already;
   // otherwise `programmed` is called later.
-  bool AdmitDirectPeers(const std::set<Subnet>& pods);
+  bool AdmitDirectPeers(const std::set<IpPrefix>& pods);
 
  private:
+  struct Family {
+    Family(const NodeNamespace* node, const NodeLayout* own, NetlinkSocket* host,
+           NetlinkSocket* inside, client::EventRecorder* events)
+        : layout(*own), tables(node, own, host, inside), claims(node, own, events) {}
+
+    const NodeLayout& layout;
+    ProxyTables tables;
+    PortClaims claims;
+    std::map<std::string, Backend> builtin;
+  };
+
   void OnSlice(const api::ObjectPtr& before, const api::ObjectPtr& now);
   void OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now);
   void ScheduleSync();
   void Sync();
   void SyncService(const std::string& key);
   void SyncPod(const std::string& key);
-  void ReportUnpublished();
+  void ReportUnpublished(ProxyTables* tables);
 
   const NodeNamespace* const node_;
-  ProxyTables* const tables_;
   Executor* const loop_;
   client::EventRecorder* const events_;
   const Logger logger_;
@@ -63,8 +75,7 @@ class ServiceProxy {
   client::Informer slices_;
   client::Informer pods_;
   std::map<std::string, std::set<std::string>> slices_of_service_;
-  std::map<std::string, Backend> builtin_;
-  PortClaims claims_;
+  std::deque<Family> families_;
   std::set<std::string> dirty_services_;
   std::set<std::string> dirty_pods_;
   Executor::TimerId sync_timer_ = 0;

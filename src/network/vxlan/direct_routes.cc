@@ -11,7 +11,7 @@ namespace {
 constexpr uint32_t kDirectRouteMetric = 1U << 29;
 
 // Returns the most specific route without a gateway that covers the host's own address `underlay`.
-absl::StatusOr<std::optional<Route>> LinkRouteOf(uint32_t underlay,
+absl::StatusOr<std::optional<Route>> LinkRouteOf(const Ip& underlay,
                                                  const std::vector<Route>& routes,
                                                  Rtnetlink* routing) {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<LinkAddress> addresses, routing->Addresses());
@@ -19,9 +19,9 @@ absl::StatusOr<std::optional<Route>> LinkRouteOf(uint32_t underlay,
   for (const LinkAddress& assigned : addresses) {
     if (assigned.address != underlay) continue;
     for (const Route& route : routes) {
-      const Subnet& subnet = route.destination;
-      if (route.link != assigned.link || route.gateway != 0 || !subnet.Contains(underlay) ||
-          subnet.length == 0 || subnet.length == 32) {
+      const IpPrefix& subnet = route.destination;
+      if (route.link != assigned.link || !route.gateway.IsUnspecified() ||
+          !subnet.Contains(underlay) || subnet.length == 0 || subnet.length == 32) {
         continue;
       }
       if (!best || subnet.length > best->destination.length) best = route;
@@ -32,7 +32,7 @@ absl::StatusOr<std::optional<Route>> LinkRouteOf(uint32_t underlay,
 
 }  // namespace
 
-absl::StatusOr<std::optional<Subnet>> LinkSubnetOf(uint32_t underlay) {
+absl::StatusOr<std::optional<IpPrefix>> LinkSubnetOf(const Ip& underlay) {
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open());
   SKIFF_ASSIGN_OR_RETURN(const std::vector<Route> routes, routing.Routes());
   SKIFF_ASSIGN_OR_RETURN(const std::optional<Route> route, LinkRouteOf(underlay, routes, &routing));
@@ -40,8 +40,8 @@ absl::StatusOr<std::optional<Subnet>> LinkSubnetOf(uint32_t underlay) {
 }
 
 absl::StatusOr<int> SyncDirectRoutes(NodeNamespace* node,
-                                     const std::map<Subnet, OverlayPeer>& peers) {
-  const NodeLayout& own = node->layout();
+                                     const std::map<IpPrefix, OverlayPeer>& peers) {
+  const NodeLayout& own = node->link_layout();
   Rtnetlink& routing = node->host_routing();
   SKIFF_ASSIGN_OR_RETURN(const std::vector<Route> routes, routing.Routes());
   int link = 0;
@@ -50,7 +50,7 @@ absl::StatusOr<int> SyncDirectRoutes(NodeNamespace* node,
     if (found) link = found->link;
   }
   const uint32_t metric = kDirectRouteMetric + node->host_link();
-  std::set<Subnet> present;
+  std::set<IpPrefix> present;
   for (const Route& route : routes) {
     if (route.metric != metric || route.source != own.host_address()) continue;
     const auto peer = peers.find(route.destination);

@@ -1,4 +1,4 @@
-// Direct routing: pod traffic between nodes on one link leaves the host without encapsulation.
+// Direct routing: IPv4 pod traffic between nodes on one link leaves the host without encapsulation.
 //
 //   route      POD-SUBNET via PEER-ADDRESS dev LINK src HOST-ADDRESS      on the host only
 //
@@ -18,11 +18,11 @@ namespace skiff::network {
 
 // Returns the subnet of the link that has `underlay`: the addresses that the host reaches there
 // without a gateway. Returns nothing if the link has no such subnet.
-absl::StatusOr<std::optional<Subnet>> LinkSubnetOf(uint32_t underlay);
+absl::StatusOr<std::optional<IpPrefix>> LinkSubnetOf(const Ip& underlay);
 
 // Makes the node's direct routes on the host those of the direct ones among `peers`. Returns the
 // index of their link, or 0 if direct routing is off or the link is down.
 absl::StatusOr<int> SyncDirectRoutes(NodeNamespace* node,
-                                     const std::map<Subnet, OverlayPeer>& peers);
+                                     const std::map<IpPrefix, OverlayPeer>& peers);
 
 }  // namespace skiff::network

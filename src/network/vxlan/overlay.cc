@@ -38,29 +38,34 @@ std::string UnderlayOf(const api::Object& node) {
   return out;
 }
 
-std::string UnreachableMessage(const OverlayPeer& peer, uint32_t underlay) {
+std::string UnreachableMessage(const OverlayPeer& peer, const Ip& underlay) {
   if (peer.direct) {
     return absl::StrCat("Node ", peer.name,
                         " does not answer through direct routing. Let both hosts forward pod "
                         "traffic and the link carry pod addresses, or turn direct routing off");
   }
   return absl::StrCat("Node ", peer.name, " does not answer through the overlay. Allow UDP port ",
-                      kVxlanPort, " in both directions between ", FormatIpv4(underlay), " and ",
-                      FormatIpv4(peer.endpoint));
+                      kVxlanPort, " in both directions between ", underlay.ToString(), " and ",
+                      peer.endpoint.ToString());
+}
+
+// The next hop on the VXLAN device for a peer's subnet.
+Ip OverlayGateway(const IpPrefix& pods) {
+  if (!pods.base.is_v6()) return RouterAddress(pods);
+  return LinkLocalAddress(static_cast<uint64_t>(pods.base.value() >> (128 - pods.length)));
 }
 
 // The host tracks connections for its NAT rules. Outer packets need none of that, and each inner
 // flow would take an entry.
-void SkipConntrack(uint32_t underlay, NftBatch* batch) {
+void SkipConntrack(const Ip& underlay, NftBatch* batch) {
   constexpr int kBeforeConntrack = -300;
   for (const auto& [chain, hook, field] :
        {std::tuple("untracked_in", NftHook::kPrerouting, NftField::kDestinationAddress),
         std::tuple("untracked_out", NftHook::kOutput, NftField::kSourceAddress)}) {
     batch->AddBaseChain(chain, "filter", hook, kBeforeConntrack);
-    batch->AddRule(chain, NftRule()
-                              .DestinationPort(IPPROTO_UDP, kVxlanPort)
-                              .Address(field, {underlay, 32})
-                              .NoTrack());
+    batch->AddRule(
+        chain,
+        batch->Rule().DestinationPort(IPPROTO_UDP, kVxlanPort).Address(field, underlay).NoTrack());
   }
 }
 
@@ -116,15 +121,19 @@ void Overlay::ScheduleSync() {
 }
 
 absl::Status Overlay::Sync() {
-  SKIFF_ASSIGN_OR_RETURN(const auto assigned, node_->host_routing().Addresses());
-  std::set<uint32_t> host_addresses;
-  for (const LinkAddress& one : assigned) host_addresses.insert(one.address);
-  OverlayPlan plan = PlanOverlay(nodes_.In(""), node_->layout(), host_addresses);
+  std::set<Ip> host_addresses;
+  for (const IpFamily family : {IpFamily::kIpv4, IpFamily::kIpv6}) {
+    SKIFF_ASSIGN_OR_RETURN(const auto assigned, node_->host_routing().Addresses(family));
+    for (const LinkAddress& one : assigned) host_addresses.insert(one.address);
+  }
+  OverlayPlan plan =
+      PlanOverlay(nodes_.In(""), node_->link_layout(), host_addresses,
+                  node_->layouts().size() > 1 ? node_->LayoutOf(IpFamily::kIpv6) : nullptr);
   // A packet that took a direct route too early would leave a masqueraded conntrack entry.
   waiting_ = !DirectPeersAdmitted(plan.peers);
   if (waiting_) return absl::OkStatus();
   // Without a subnet, only an earlier address or an earlier process can have left direct routes.
-  if (node_->layout().direct_subnet || direct_link_ != 0 || (rebuild_ && !node_->created())) {
+  if (node_->link_layout().direct_subnet || direct_link_ != 0 || (rebuild_ && !node_->created())) {
     SKIFF_ASSIGN_OR_RETURN(direct_link_, SyncDirectRoutes(node_, plan.peers));
   }
   SKIFF_RETURN_IF_ERROR(Apply(plan.peers));
@@ -135,20 +144,24 @@ absl::Status Overlay::Sync() {
   return absl::OkStatus();
 }
 
-bool Overlay::DirectPeersAdmitted(const std::map<Subnet, OverlayPeer>& peers) {
-  if (!node_->layout().direct_subnet) return true;
-  std::set<Subnet> direct;
+bool Overlay::DirectPeersAdmitted(const std::map<IpPrefix, OverlayPeer>& peers) {
+  if (!node_->link_layout().direct_subnet) return true;
+  std::set<IpPrefix> direct;
   for (const auto& [pods, peer] : peers) {
     if (peer.direct) direct.insert(pods);
   }
   return admit_direct_(direct);
 }
 
-absl::Status Overlay::Apply(const std::map<Subnet, OverlayPeer>& peers) {
+absl::Status Overlay::Apply(const std::map<IpPrefix, OverlayPeer>& peers) {
   if (!rebuild_ && peers == applied_) return absl::OkStatus();
   if (rebuild_) SKIFF_RETURN_IF_ERROR(RemoveLeftovers(peers));
   for (const auto& [pods, peer] : applied_) {
-    if (!peers.contains(pods)) SKIFF_RETURN_IF_ERROR(RemovePeer(pods));
+    const auto kept = peers.find(pods);
+    if (peer.ipv6_pods && (kept == peers.end() || kept->second.ipv6_pods != peer.ipv6_pods)) {
+      SKIFF_RETURN_IF_ERROR(RemoveSubnet(*peer.ipv6_pods));
+    }
+    if (kept == peers.end()) SKIFF_RETURN_IF_ERROR(RemoveSubnet(pods));
   }
   if (peers.empty()) {
     SKIFF_RETURN_IF_ERROR(node_->inside_routing().DeleteLink(kVxlanName));
@@ -167,32 +180,42 @@ absl::Status Overlay::Apply(const std::map<Subnet, OverlayPeer>& peers) {
 }
 
 // Removes the peers that left while this process was not running.
-absl::Status Overlay::RemoveLeftovers(const std::map<Subnet, OverlayPeer>& peers) {
+absl::Status Overlay::RemoveLeftovers(const std::map<IpPrefix, OverlayPeer>& peers) {
   applied_.clear();
   unverified_.clear();
   device_ = node_->inside_routing().GetLink(kVxlanName).value_or(Link()).index;
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<Route> inner, node_->inside_routing().Routes());
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<Route> outer, node_->host_routing().Routes());
-  std::set<Subnet> found;
-  for (const Route& route : inner) {
-    if (device_ != 0 && route.link == device_) found.insert(route.destination);
+  std::set<IpPrefix> found;
+  for (const NodeLayout& layout : node_->layouts()) {
+    SKIFF_ASSIGN_OR_RETURN(const auto inner, node_->inside_routing().Routes(layout.family()));
+    SKIFF_ASSIGN_OR_RETURN(const auto outer, node_->host_routing().Routes(layout.family()));
+    for (const Route& route : inner) {
+      if (device_ != 0 && route.link == device_ && !route.gateway.IsUnspecified())
+        found.insert(route.destination);
+    }
+    for (const Route& route : outer) {
+      if (route.metric == HostRoute(route.destination).metric) found.insert(route.destination);
+    }
   }
-  for (const Route& route : outer) {
-    if (route.metric == HostRoute(route.destination).metric) found.insert(route.destination);
+  for (const auto& [pods, peer] : peers) {
+    found.erase(pods);
+    if (peer.ipv6_pods) found.erase(*peer.ipv6_pods);
   }
-  for (const Subnet& pods : found) {
-    if (!peers.contains(pods)) SKIFF_RETURN_IF_ERROR(RemovePeer(pods));
-  }
+  for (const IpPrefix& pods : found) SKIFF_RETURN_IF_ERROR(RemoveSubnet(pods));
   return absl::OkStatus();
 }
 
 absl::Status Overlay::EnsureDevice() {
-  const NodeLayout& own = node_->layout();
+  const NodeLayout& own = node_->link_layout();
   Rtnetlink& inside = node_->inside_routing();
-  const VxlanSpec spec{kVxlanName, MacFor(own.router()), VniOf(own.pods),
-                       kVxlanPort, own.underlay,         node_->mtu()};
+  const VxlanSpec spec{kVxlanName,
+                       MacFor(own.router()),
+                       VniOf(own.pods),
+                       kVxlanPort,
+                       own.has_underlay() ? own.underlay : Ip::Any(own.family()),
+                       node_->mtu()};
   absl::StatusOr<Link> link = inside.GetLink(kVxlanName);
-  if (!link.ok() || link->vxlan_source != spec.source) {
+  // The kernel does not report an unspecified source.
+  if (!link.ok() || link->vxlan_source != (own.has_underlay() ? own.underlay : Ip())) {
     SKIFF_RETURN_IF_ERROR(inside.DeleteLink(kVxlanName));
     SKIFF_RETURN_IF_ERROR(node_->host_routing().AddVxlan(spec, node_->inside()));
     link = inside.GetLink(kVxlanName);
@@ -205,13 +228,19 @@ absl::Status Overlay::EnsureDevice() {
                   absl::StrCat("open UDP port ", kVxlanPort, " for VXLAN"));
 }
 
-absl::Status Overlay::ProgramFilter(const std::map<Subnet, OverlayPeer>& peers) {
-  const NodeLayout& own = node_->layout();
-  std::set<uint32_t> accepted;
+absl::Status Overlay::ProgramFilter(const std::map<IpPrefix, OverlayPeer>& peers) {
+  const NodeLayout& own = node_->link_layout();
+  const IpFamily outer = OuterFamily(own);
+  std::set<Ip> accepted;
   for (const auto& [pods, peer] : peers) {
-    accepted.insert(peer.same_machine ? own.router() : peer.endpoint);
+    accepted.insert(peer.same_machine ? node_->LayoutOf(outer)->router() : peer.endpoint);
   }
-  NftBatch batch(node_->overlay_table());
+  if (rebuild_ && node_->LayoutOf(IpFamily::kIpv6) != nullptr) {
+    // The node may have had an underlay of the other family.
+    const IpFamily other = outer == IpFamily::kIpv4 ? IpFamily::kIpv6 : IpFamily::kIpv4;
+    SKIFF_RETURN_IF_ERROR(DeleteNftTableIfPresent(netfilter_, node_->overlay_table(), other));
+  }
+  NftBatch batch(node_->overlay_table(), outer);
   if (accepted.empty()) {
     // A new node without peers has no table, and deleting one would slow its start.
     if (!accepted_.empty() || !node_->created()) batch.DeleteTable();
@@ -221,7 +250,7 @@ absl::Status Overlay::ProgramFilter(const std::map<Subnet, OverlayPeer>& peers) 
     batch.ResetTable();
     batch.AddSet({kPeersSet, {NftType::kAddress}});
     batch.AddBaseChain("input", "filter", NftHook::kInput, 0);
-    batch.AddRule("input", NftRule()
+    batch.AddRule("input", batch.Rule()
                                .DestinationPort(IPPROTO_UDP, kVxlanPort)
                                .VxlanId(VniOf(own.pods))
                                .Load({NftField::kSourceAddress})
@@ -231,53 +260,57 @@ absl::Status Overlay::ProgramFilter(const std::map<Subnet, OverlayPeer>& peers) 
     batch.AddBaseChain("forward", "filter", NftHook::kForward, 0);
     batch.AddRule(
         "forward",
-        NftRule().DestinationPort(IPPROTO_UDP, kVxlanPort).InputInterface(kAnyHostLink).Drop());
-    if (own.underlay != 0) SkipConntrack(own.underlay, &batch);
+        batch.Rule().DestinationPort(IPPROTO_UDP, kVxlanPort).InputInterface(kAnyHostLink).Drop());
+    if (own.has_underlay()) SkipConntrack(own.underlay, &batch);
   }
-  for (const uint32_t address : accepted_) {
+  for (const Ip& address : accepted_) {
     if (!accepted.contains(address)) batch.DeleteElement(kPeersSet, NftTuple().Address(address));
   }
-  for (const uint32_t address : accepted) {
+  for (const Ip& address : accepted) {
     if (!accepted_.contains(address)) batch.AddElement(kPeersSet, {NftTuple().Address(address)});
   }
   accepted_ = std::move(accepted);
   return batch.Commit(netfilter_);
 }
 
-Route Overlay::HostRoute(const Subnet& pods) const {
-  const NodeLayout& own = node_->layout();
-  return {pods, node_->host_link(), own.router(), own.host_address(),
-          kPeerRouteMetric + node_->host_link()};
+Route Overlay::HostRoute(const IpPrefix& pods) const {
+  const NodeLayout& own = *node_->LayoutOf(pods.family());
+  return {pods, node_->host_link(), own.is_v6() ? RouterLinkLocal() : own.router(),
+          own.host_address(), kPeerRouteMetric + node_->host_link()};
 }
 
-absl::Status Overlay::AddPeer(const Subnet& pods, const OverlayPeer& peer) {
-  if (peer.direct) {
-    SKIFF_RETURN_IF_ERROR(RemovePeer(pods));
-    unverified_[pods] = {};
-    ScheduleProbe();
-    return absl::OkStatus();
+absl::Status Overlay::AddPeer(const IpPrefix& pods, const OverlayPeer& peer) {
+  const MacAddress mac = MacFor(RouterAddress(pods));
+  if (peer.direct) SKIFF_RETURN_IF_ERROR(RemoveSubnet(pods));
+  if (!peer.direct || peer.ipv6_pods) {
+    SKIFF_RETURN_IF_ERROR(
+        node_->inside_routing().SetVxlanPeer(device_, {mac, peer.endpoint, VniOf(pods)}));
   }
-  Rtnetlink& inside = node_->inside_routing();
-  const uint32_t router = RouterAddress(pods);
-  SKIFF_RETURN_IF_ERROR(inside.SetVxlanPeer(device_, {MacFor(router), peer.endpoint, VniOf(pods)}));
-  SKIFF_RETURN_IF_ERROR(inside.SetNeighbour(device_, router, MacFor(router)));
-  SKIFF_RETURN_IF_ERROR(inside.SetRoute({pods, device_, router}));
+  if (!peer.direct) SKIFF_RETURN_IF_ERROR(AddSubnet(pods, mac));
+  if (peer.ipv6_pods) SKIFF_RETURN_IF_ERROR(AddSubnet(*peer.ipv6_pods, mac));
   if (!peer.same_machine) {
     unverified_[pods] = {};
     ScheduleProbe();
   }
+  return absl::OkStatus();
+}
+
+absl::Status Overlay::AddSubnet(const IpPrefix& pods, const MacAddress& mac) {
+  Rtnetlink& inside = node_->inside_routing();
+  SKIFF_RETURN_IF_ERROR(inside.SetNeighbour(device_, OverlayGateway(pods), mac));
+  SKIFF_RETURN_IF_ERROR(inside.SetRoute({pods, device_, OverlayGateway(pods)}));
   return node_->host_routing().SetRoute(HostRoute(pods));
 }
 
-absl::Status Overlay::RemovePeer(const Subnet& pods) {
+// The FDB entry goes with the subnet from which its MAC is derived.
+absl::Status Overlay::RemoveSubnet(const IpPrefix& pods) {
   unverified_.erase(pods);
   SKIFF_RETURN_IF_ERROR(node_->host_routing().DeleteRoute(HostRoute(pods)));
   if (device_ == 0) return absl::OkStatus();
   Rtnetlink& inside = node_->inside_routing();
-  const uint32_t router = RouterAddress(pods);
-  SKIFF_RETURN_IF_ERROR(inside.DeleteRoute({pods, device_, router}));
-  SKIFF_RETURN_IF_ERROR(inside.DeleteNeighbour(device_, router));
-  return inside.DeleteVxlanPeer(device_, MacFor(router));
+  SKIFF_RETURN_IF_ERROR(inside.DeleteRoute({pods, device_, OverlayGateway(pods)}));
+  SKIFF_RETURN_IF_ERROR(inside.DeleteNeighbour(device_, OverlayGateway(pods)));
+  return inside.DeleteVxlanPeer(device_, MacFor(RouterAddress(pods)));
 }
 
 void Overlay::ScheduleProbe() {
@@ -302,17 +335,17 @@ void Overlay::Probe() {
       it = unverified_.erase(it);
       continue;
     }
-    const sockaddr_in target{AF_INET, htons(kProbePort), {htonl(RouterAddress(it->first))}, {}};
+    sockaddr_storage target{};
+    size = RouterAddress(it->first).ToSocketAddress(kProbePort, &target);
     ++it;
     if (!NodeIsReady(nodes_.Get("/" + peer->second.name))) continue;
     if (attempted && ++state.failures == kProbeFailuresToReport) {
       Warn("PeerUnreachable", UnreachableMessage(peer->second, node_->layout().underlay));
     }
     state.attempt =
-        node_->inside().Bind(SOCK_STREAM, node_->layout().router(), 0).value_or(UniqueFd());
+        node_->inside().Bind(SOCK_STREAM, node_->link_layout().router(), 0).value_or(UniqueFd());
     // The socket does not block; the next round reads the outcome.
-    std::ignore =
-        connect(state.attempt.get(), reinterpret_cast<const sockaddr*>(&target), sizeof target);
+    std::ignore = connect(state.attempt.get(), reinterpret_cast<const sockaddr*>(&target), size);
     ScheduleProbe();
   }
 }

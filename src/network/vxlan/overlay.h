@@ -5,6 +5,9 @@
 //   neighbour  ROUTER is at MAC                             the MAC is derived from ROUTER
 //   FDB        MAC is behind ENDPOINT, with the peer's VNI
 //
+// An IPv6 subnet has its own route and neighbour, with a link-local gateway that is derived from
+// the subnet. Either family of pods can be carried over either family of underlay.
+//
 // There is no learning and no multicast. The host accepts the node's VNI from its peers only.
 //
 // The endpoint of a peer on the same machine is the peer's router address, from where the packets
@@ -33,7 +36,7 @@ class Overlay {
  public:
   // Returns whether the host forwards these pod subnets without NAT. If not, Resume is called
   // later.
-  using AdmitDirect = std::function<bool(const std::set<Subnet>&)>;
+  using AdmitDirect = std::function<bool(const std::set<IpPrefix>&)>;
 
   // Everything given outlives it. `netfilter` is a NETLINK_NETFILTER socket on the host.
   Overlay(NodeNamespace* node, NetlinkSocket* netfilter, client::Client* client, Executor* loop,
@@ -54,14 +57,15 @@ class Overlay {
  private:
   void OnNode(const api::ObjectPtr& before, const api::ObjectPtr& now);
   absl::Status Sync();
-  absl::Status Apply(const std::map<Subnet, OverlayPeer>& peers);
-  bool DirectPeersAdmitted(const std::map<Subnet, OverlayPeer>& peers);
-  absl::Status RemoveLeftovers(const std::map<Subnet, OverlayPeer>& peers);
+  absl::Status Apply(const std::map<IpPrefix, OverlayPeer>& peers);
+  bool DirectPeersAdmitted(const std::map<IpPrefix, OverlayPeer>& peers);
+  absl::Status RemoveLeftovers(const std::map<IpPrefix, OverlayPeer>& peers);
   absl::Status EnsureDevice();
-  absl::Status ProgramFilter(const std::map<Subnet, OverlayPeer>& peers);
-  absl::Status AddPeer(const Subnet& pods, const OverlayPeer& peer);
-  absl::Status RemovePeer(const Subnet& pods);
-  Route HostRoute(const Subnet& pods) const;
+  absl::Status ProgramFilter(const std::map<IpPrefix, OverlayPeer>& peers);
+  absl::Status AddPeer(const IpPrefix& pods, const OverlayPeer& peer);
+  absl::Status AddSubnet(const IpPrefix& pods, const MacAddress& mac);
+  absl::Status RemoveSubnet(const IpPrefix& pods);
+  Route HostRoute(const IpPrefix& pods) const;
   void ScheduleProbe();
   void Probe();
   void Warn(const std::string& reason, const std::string& message);
@@ -78,15 +82,15 @@ class Overlay {
   bool waiting_ = false;
   int device_ = 0;
   int direct_link_ = 0;
-  std::map<Subnet, OverlayPeer> applied_;
-  std::set<uint32_t> accepted_;
+  std::map<IpPrefix, OverlayPeer> applied_;
+  std::set<Ip> accepted_;
   std::set<std::string> problems_;
   // Peers on other machines that have not answered through the overlay yet.
   struct Unverified {
     UniqueFd attempt;
     int failures = 0;
   };
-  std::map<Subnet, Unverified> unverified_;
+  std::map<IpPrefix, Unverified> unverified_;
   Executor::TimerId sync_timer_ = 0;
   Executor::TimerId probe_timer_ = 0;
 };

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -15,24 +16,33 @@ namespace skiff::network {
 
 struct OverlayPeer {
   std::string name;
-  uint32_t endpoint = 0;  // The destination of the outer packets.
+  Ip endpoint;  // The destination of the outer packets.
   bool same_machine = false;
   bool direct = false;  // The endpoint is the gateway to its pods, and nothing is encapsulated.
+  // The IPv6 subnet of a dual-stack peer. It is encapsulated even if the peer is direct.
+  std::optional<IpPrefix> ipv6_pods = std::nullopt;
   bool operator==(const OverlayPeer&) const = default;
 };
 
 struct OverlayPlan {
-  std::map<Subnet, OverlayPeer> peers;  // By pod subnet.
+  std::map<IpPrefix, OverlayPeer> peers;  // By pod subnet; a dual-stack peer by that of IPv4.
   // Nodes that cannot be reached as they are configured, each with the cause and the remedy.
   std::set<std::string> problems;
 };
 
-// A node's VNI is the first 24 bits of its pod subnet. Nodes that share a machine thereby share
-// the UDP port, and no VNI needs to be published.
-inline uint32_t VniOf(const Subnet& pods) { return pods.base >> 8; }
+// A node's VNI is the first 24 bits of its IPv4 pod subnet, or is derived from its IPv6 subnet if
+// it has no other. Nodes that share a machine thereby share the UDP port, and no VNI needs to be
+// published.
+uint32_t VniOf(const IpPrefix& pods);
 
+// Returns the family of the outer packets of the node whose link layout is `own`.
+inline IpFamily OuterFamily(const NodeLayout& own) {
+  return own.has_underlay() ? own.underlay.family() : own.family();
+}
+
+// `own` is the node's link layout, and `ipv6` its second layout if it is dual-stack.
 // `host_addresses` are all the addresses of this machine.
 OverlayPlan PlanOverlay(const std::vector<api::ObjectPtr>& nodes, const NodeLayout& own,
-                        const std::set<uint32_t>& host_addresses);
+                        const std::set<Ip>& host_addresses, const NodeLayout* ipv6 = nullptr);
 
 }  // namespace skiff::network
