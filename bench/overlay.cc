@@ -18,19 +18,26 @@ namespace {
 
 using network::NetworkNamespace;
 
-constexpr uint32_t kServerPod = 0x0a630202;  // 10.99.2.2
 constexpr uint16_t kServerPort = 8080;
 constexpr int kRoundTrips = 15'000;
 constexpr size_t kStreamBytes = size_t{1} << 29;
 
-// Host N (1 or 2) has the address 192.0.2.N and a pod at 10.99.N.2.
+// Host N (1 or 2) has the address 192.0.2.N and a pod at 10.99.N.2, or 2001:db8::N and a
+// pod at fd00:99:0:N::2.
 struct TwoHosts {
+  bool ipv6 = false;
   std::vector<NetworkNamespace> hosts;
   std::vector<NetworkNamespace> pods;
   std::vector<std::unique_ptr<network::NodeNetwork>> networks;
 
   ~TwoHosts() {
     for (const auto& network : networks) network->Stop(/*remove=*/true).IgnoreError();
+  }
+
+  Ip Underlay(int n) const { return *Ip::Parse(ipv6 ? "2001:db8::" : "192.0.2.0") + n; }
+  IpPrefix PodSubnet(int n) const {
+    return *IpPrefix::Parse(ipv6 ? absl::StrCat("fd00:99:0:", n, "::/64")
+                                 : absl::StrCat("10.99.", n, ".0/24"));
   }
 
   absl::Status Create() {
@@ -42,12 +49,29 @@ struct TwoHosts {
         RunIn(hosts[0], "ip link add eth0 type veth peer name eth0 netns " + PathOf(hosts[1])));
     for (const int n : {1, 2}) {
       SKIFF_RETURN_IF_ERROR(
-          RunIn(hosts[n - 1],
-                absl::StrFormat("ip address add 192.0.2.%d/24 dev eth0; ip link set eth0 up", n)));
+          RunIn(hosts[n - 1], absl::StrFormat("ip address add %s/%s dev eth0; ip link set eth0 up",
+                                              Underlay(n).ToString(), ipv6 ? "64 nodad" : "24")));
     }
     return absl::OkStatus();
   }
 };
+
+absl::Status ConnectByHandIpv6(const TwoHosts& two, int n) {
+  const std::string host = absl::StrFormat(
+      "echo 1 > /proc/sys/net/ipv6/conf/all/forwarding; "
+      "echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad; "
+      "ip link add br0 mtu 1430 up type bridge; ip address add fd00:99:0:%1$d::1/64 dev br0; "
+      "ip link add pod mtu 1430 up master br0 type veth peer name eth0 mtu 1430 netns %3$s; "
+      "ip link add vx0 up type vxlan id 1 dstport 4789 remote 2001:db8::%2$d dev eth0; "
+      "ip address add fe80::%1$d/64 dev vx0; "
+      "ip route add fd00:99:0:%2$d::/64 via fe80::%2$d dev vx0",
+      n, 3 - n, PathOf(two.pods[n - 1]));
+  SKIFF_RETURN_IF_ERROR(RunIn(two.hosts[n - 1], host));
+  return RunIn(two.pods[n - 1],
+               absl::StrFormat("ip address add fd00:99:0:%1$d::2/64 dev eth0 nodad; "
+                               "ip link set eth0 up; ip route add default via fd00:99:0:%1$d::1",
+                               n));
+}
 
 absl::Status ConnectByHand(const TwoHosts& two, int n) {
   const std::string host = absl::StrFormat(
@@ -67,16 +91,17 @@ absl::Status ConnectByHand(const TwoHosts& two, int n) {
 
 absl::Status ConnectBySkiff(TwoHosts* two, int n, const std::string& dir, client::Client* client,
                             UvExecutor* loop) {
-  const network::NodeLayout layout{.node_name = absl::StrCat("host-", n),
-                                   .state_dir = absl::StrCat(dir, "/", n),
-                                   .pods = {0x0a630000U + (n << 8), 24},
-                                   .services = {0x0a600000, 16},
-                                   .underlay = 0xc0000200U + n};
+  const network::NodeLayout layout{
+      .node_name = absl::StrCat("host-", n),
+      .state_dir = absl::StrCat(dir, "/", n),
+      .pods = two->PodSubnet(n),
+      .services = *IpPrefix::Parse(two->ipv6 ? "fd00:96::/112" : "10.96.0.0/16"),
+      .underlay = two->Underlay(n)};
   auto node = std::make_unique<corev1::Node>();
   metav1::ObjectMeta* meta = node->mutable_metadata();
   meta->set_name(layout.node_name);
   (*meta->mutable_labels())[api::kPodNetworkLabel] = api::kPodNetworkLabelValue;
-  (*meta->mutable_annotations())[api::kUnderlayAddressAnnotation] = FormatIpv4(layout.underlay);
+  (*meta->mutable_annotations())[api::kUnderlayAddressAnnotation] = layout.underlay.ToString();
   node->mutable_spec()->set_pod_cidr(layout.pods.ToString());
   node->mutable_spec()->add_pod_cidrs(layout.pods.ToString());
   std::vector<client::Write> writes;
@@ -98,10 +123,12 @@ struct TcpSamples {
   std::vector<double> round_trips;
 
   absl::Status Measure(const TwoHosts& two) {
-    SKIFF_ASSIGN_OR_RETURN(const UniqueFd listener, ListenIn(two.pods[1], kServerPort));
+    const Ip server_pod = two.PodSubnet(2).base + 2;
+    SKIFF_ASSIGN_OR_RETURN(const UniqueFd listener,
+                           ListenIn(two.pods[1], server_pod.family(), kServerPort));
     UniqueFd client;
     SKIFF_RETURN_IF_ERROR(two.pods[0].Run([&]() -> absl::Status {
-      SKIFF_ASSIGN_OR_RETURN(client, ConnectTo(kServerPod, kServerPort));
+      SKIFF_ASSIGN_OR_RETURN(client, ConnectTo(server_pod, kServerPort));
       return absl::OkStatus();
     }));
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -151,20 +178,19 @@ double MedianRatio(std::vector<double> ours, const std::vector<double>& baseline
   return Quantile(ours, 0.5);
 }
 
-}  // namespace
-
-absl::StatusOr<Result> Overlay(const Options& options) {
+absl::StatusOr<Result> MeasureOverlay(const Options& options, bool ipv6) {
   SKIFF_RETURN_IF_ERROR(IsolateNetwork());
   const Scratch scratch;
   SKIFF_ASSIGN_OR_RETURN(const auto api, ApiInProcess::Open(scratch.path() + "/store"));
   UvExecutor loop("skiff-network");
   TwoHosts by_skiff;
   TwoHosts by_hand;
+  by_skiff.ipv6 = by_hand.ipv6 = ipv6;
   SKIFF_RETURN_IF_ERROR(by_skiff.Create());
   SKIFF_RETURN_IF_ERROR(by_hand.Create());
   for (const int n : {1, 2}) {
     SKIFF_RETURN_IF_ERROR(ConnectBySkiff(&by_skiff, n, scratch.path(), api->server(), &loop));
-    SKIFF_RETURN_IF_ERROR(ConnectByHand(by_hand, n));
+    SKIFF_RETURN_IF_ERROR(ipv6 ? ConnectByHandIpv6(by_hand, n) : ConnectByHand(by_hand, n));
   }
   std::this_thread::sleep_for(std::chrono::seconds(1));  // Until the nodes have seen each other.
   TcpSamples ours;
@@ -181,6 +207,16 @@ absl::StatusOr<Result> Overlay(const Options& options) {
                    {"round_trips", MedianRatio(ours.round_trips, baseline.round_trips)}};
   result.ratio = std::min(result.ratios["throughput"], result.ratios["round_trips"]);
   return result;
+}
+
+}  // namespace
+
+absl::StatusOr<Result> Overlay(const Options& options) {
+  return MeasureOverlay(options, /*ipv6=*/false);
+}
+
+absl::StatusOr<Result> OverlayIpv6(const Options& options) {
+  return MeasureOverlay(options, /*ipv6=*/true);
 }
 
 }  // namespace skiff::bench

@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "absl/strings/str_format.h"
-#include "base/ipv4.h"
+#include "base/ip_address.h"
 #include "base/status.h"
 #include "bench/bench.h"
 #include "bench/traffic.h"
@@ -21,25 +21,32 @@ constexpr int kEndpointChanges = 300;
 constexpr uint16_t kFirstPort = 8080;
 constexpr uint16_t kSecondPort = 8081;
 
-uint32_t ClusterIpOf(int service) { return 0x0a600100 + service; }  // From 10.96.1.0.
-
 // A cluster with a client pod and a server pod. Both only sleep; the benchmark opens sockets in
 // their network namespaces.
 class ServiceCluster {
  public:
+  explicit ServiceCluster(IpFamily family)
+      : family_(family),
+        first_ip_(*Ip::Parse(family == IpFamily::kIpv4 ? "10.96.1.0" : "fd00:10:96::100")) {}
   ~ServiceCluster() {
     if (cluster_ != nullptr) cluster_->Close(/*stop_pods=*/true).IgnoreError();
   }
 
   absl::Status Start(const std::string& image, int services) {
     services_ = services;
-    SKIFF_ASSIGN_OR_RETURN(cluster_, Cluster::Open({}));
+    ClusterOptions options;
+    if (family_ == IpFamily::kIpv6) {
+      // The two clusters share the host, so each needs its own pod range.
+      options.cluster_cidr = absl::StrFormat("fd00:244:%x::/56", services);
+      options.service_cidr = "fd00:10:96::/112";
+    }
+    SKIFF_ASSIGN_OR_RETURN(cluster_, Cluster::Open(options));
     SKIFF_RETURN_IF_ERROR(cluster_->LoadImage(image).status());
     SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace server, StartPod("server"));
     client_ = StartPod("client");
     SKIFF_RETURN_IF_ERROR(client_.status());
-    SKIFF_ASSIGN_OR_RETURN(first_, ListenIn(server, kFirstPort));
-    SKIFF_ASSIGN_OR_RETURN(second_, ListenIn(server, kSecondPort));
+    SKIFF_ASSIGN_OR_RETURN(first_, ListenIn(server, family_, kFirstPort));
+    SKIFF_ASSIGN_OR_RETURN(second_, ListenIn(server, family_, kSecondPort));
     SKIFF_ASSIGN_OR_RETURN(const std::string pod, cluster_->Get({"pods", "default", "server"}));
     const size_t at = pod.find(R"("podIP":")") + 9;
     server_ip_ = pod.substr(at, pod.find('"', at) - at);
@@ -47,7 +54,7 @@ class ServiceCluster {
       const std::string service =
           absl::StrFormat(R"({"apiVersion":"v1","kind":"Service","metadata":{"name":"s%d"},)"
                           R"("spec":{"clusterIP":"%s","ports":[{"port":80}]}})",
-                          i, FormatIpv4(ClusterIpOf(i)));
+                          i, ClusterIpOf(i).ToString());
       SKIFF_RETURN_IF_ERROR(cluster_->Create(service).status());
       SKIFF_RETURN_IF_ERROR(SetEndpoint(i, kFirstPort));
     }
@@ -85,6 +92,8 @@ class ServiceCluster {
   }
 
  private:
+  Ip ClusterIpOf(int service) const { return first_ip_ + service; }
+
   absl::StatusOr<NetworkNamespace> StartPod(const std::string& name) {
     const std::string marker = absl::StrFormat("skiff-bench-%d-%s-%d", getpid(), name, services_);
     const std::string pod = absl::StrFormat(
@@ -107,9 +116,9 @@ class ServiceCluster {
   absl::Status SetEndpoint(int service, uint16_t port) {
     const std::string slice = absl::StrFormat(
         R"({"apiVersion":"discovery.k8s.io/v1","kind":"EndpointSlice","metadata":{"name":"s%d",)"
-        R"("labels":{"kubernetes.io/service-name":"s%d"}},"addressType":"IPv4",)"
+        R"("labels":{"kubernetes.io/service-name":"s%d"}},"addressType":"%s",)"
         R"("ports":[{"port":%d}],"endpoints":[{"addresses":["%s"]}]})",
-        service, service, port, server_ip_);
+        service, service, FamilyName(family_), port, server_ip_);
     return cluster_->Apply(slice).status();
   }
 
@@ -125,6 +134,8 @@ class ServiceCluster {
     });
   }
 
+  const IpFamily family_;
+  const Ip first_ip_;
   int services_ = 0;
   std::unique_ptr<Cluster> cluster_;
   absl::StatusOr<NetworkNamespace> client_;
@@ -133,17 +144,15 @@ class ServiceCluster {
   UniqueFd second_;
 };
 
-}  // namespace
-
-absl::StatusOr<Result> Services(const Options& options) {
+absl::StatusOr<Result> MeasureServices(const Options& options, IpFamily family) {
   SKIFF_RETURN_IF_ERROR(IsolateNetwork());
   SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace host, NetworkNamespace::Current());
   const Scratch scratch;
   const std::string image = scratch.path() + "/image.tar";
   SKIFF_RETURN_IF_ERROR(
       RunIn(host, "sh " SKIFF_SOURCE_DIR "/examples/make-image.sh bench:v1 " + image));
-  ServiceCluster many;
-  ServiceCluster one;
+  ServiceCluster many(family);
+  ServiceCluster one(family);
   SKIFF_RETURN_IF_ERROR(many.Start(image, kManyServices));
   SKIFF_RETURN_IF_ERROR(one.Start(image, 1));
   std::vector<double> with_many;
@@ -170,6 +179,16 @@ absl::StatusOr<Result> Services(const Options& options) {
   result.peer = {{"connections_per_second", Quantile(with_one, 0.5)}};
   result.ratio = Quantile(ratios, 0.5);
   return result;
+}
+
+}  // namespace
+
+absl::StatusOr<Result> Services(const Options& options) {
+  return MeasureServices(options, IpFamily::kIpv4);
+}
+
+absl::StatusOr<Result> ServicesIpv6(const Options& options) {
+  return MeasureServices(options, IpFamily::kIpv6);
 }
 
 }  // namespace skiff::bench

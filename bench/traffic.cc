@@ -9,7 +9,6 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
-#include "base/ipv4.h"
 #include "base/status.h"
 
 namespace skiff::bench {
@@ -44,23 +43,24 @@ absl::Status RunIn(const NetworkNamespace& space, const std::string& script) {
   });
 }
 
-absl::StatusOr<UniqueFd> ListenIn(const NetworkNamespace& space, uint16_t port) {
-  SKIFF_ASSIGN_OR_RETURN(UniqueFd listener, space.Bind(SOCK_STREAM, 0, port));
+absl::StatusOr<UniqueFd> ListenIn(const NetworkNamespace& space, IpFamily family, uint16_t port) {
+  SKIFF_ASSIGN_OR_RETURN(UniqueFd listener, space.Bind(SOCK_STREAM, Ip::Any(family), port));
   if (listen(listener.get(), SOMAXCONN) != 0) return ErrnoStatus(errno, "listen");
   return listener;
 }
 
-absl::StatusOr<UniqueFd> ConnectTo(uint32_t address, uint16_t port) {
-  UniqueFd client(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+absl::StatusOr<UniqueFd> ConnectTo(const Ip& address, uint16_t port) {
+  UniqueFd client(socket(SocketFamily(address.family()), SOCK_STREAM | SOCK_CLOEXEC, 0));
   const linger reset{1, 0};
   const timeval patience{5, 0};
   const int on = 1;
   setsockopt(client.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
   setsockopt(client.get(), SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
   setsockopt(client.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  const sockaddr_in target{AF_INET, htons(port), {htonl(address)}, {}};
-  if (connect(client.get(), reinterpret_cast<const sockaddr*>(&target), sizeof target) != 0) {
-    return ErrnoStatus(errno, absl::StrCat("connect to ", FormatIpv4(address), ":", port));
+  sockaddr_storage target{};
+  const socklen_t size = address.ToSocketAddress(port, &target);
+  if (connect(client.get(), reinterpret_cast<const sockaddr*>(&target), size) != 0) {
+    return ErrnoStatus(errno, absl::StrCat("connect to ", address.WithPort(port)));
   }
   return client;
 }

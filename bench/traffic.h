@@ -20,11 +20,12 @@ std::string PathOf(const network::NetworkNamespace& space);
 // Runs a shell script in the namespace.
 absl::Status RunIn(const network::NetworkNamespace& space, const std::string& script);
 
-// A non-blocking listener on all addresses.
-absl::StatusOr<UniqueFd> ListenIn(const network::NetworkNamespace& space, uint16_t port);
+// A non-blocking listener on all addresses of the family.
+absl::StatusOr<UniqueFd> ListenIn(const network::NetworkNamespace& space, IpFamily family,
+                                  uint16_t port);
 // A blocking connection from the calling thread's namespace. Closing it sends a reset, so that no
 // port stays in TIME_WAIT.
-absl::StatusOr<UniqueFd> ConnectTo(uint32_t address, uint16_t port);
+absl::StatusOr<UniqueFd> ConnectTo(const Ip& address, uint16_t port);
 // Takes a connection that is waiting at the listener. Invalid if there is none.
 UniqueFd AcceptWaiting(const UniqueFd& listener);
 
