@@ -187,8 +187,10 @@ TEST_CASE("DeadPodsLoseTheirAddressesAndLinks") {
   // A pod link whose lease is lost, and a link that is not a pod's.
   const auto other = NetworkNamespace::OfProcess(c.pid());
   Rtnetlink& routing = node.space->inside_routing();
-  REQUIRE(routing.AddVeth({"pod77", MacFor(1)}, {"eth0", MacFor(2)}, *other, 1500).ok());
-  REQUIRE(routing.AddVeth({"podium", MacFor(1)}, {"eth1", MacFor(2)}, *other, 1500).ok());
+  REQUIRE(routing.AddVeth({"pod77", MacFor(Ip::V4(1))}, {"eth0", MacFor(Ip::V4(2))}, *other, 1500)
+              .ok());
+  REQUIRE(routing.AddVeth({"podium", MacFor(Ip::V4(1))}, {"eth1", MacFor(Ip::V4(2))}, *other, 1500)
+              .ok());
   CHECK(node.pods->Retain({"b"}) == absl::OkStatus());
   CHECK(node.LinkNames() == Names{"host0", "pod3", "podium"});
   CHECK_FALSE(std::filesystem::exists(node.lease_dir() + "/a"));
