@@ -12,9 +12,8 @@ import stat
 import subprocess
 import tarfile
 
-from backup_case import CLAIMS, BackupCase, skiff
-
 import support
+from backups.backup_case import CLAIMS, BackupCase, skiff
 from support import eventually, image, machines
 
 SECRETS = "/api/v1/namespaces/default/secrets"

@@ -6,9 +6,8 @@ import os
 import pathlib
 import subprocess
 
-from backup_case import BackupCase, skiff
-
 import support
+from backups.backup_case import BackupCase, skiff
 from support import eventually
 
 ENDPOINT = "http://127.0.0.1:8333"
