@@ -108,7 +108,7 @@ class SignInTest(unittest.TestCase):
 
     def test_tokens_are_refreshed_until_the_provider_refuses(self):
         self.dashboard()
-        self.provider.lifetime = 3
+        self.provider.lifetime = 4
         session = self.sign_in()
         self.provider.down = True
         eventually(lambda: self.ask("GET", PODS, session)[0], 503)
@@ -121,7 +121,7 @@ class SignInTest(unittest.TestCase):
 
     def test_a_session_without_a_refresh_token_ends_with_its_token(self):
         self.dashboard()
-        self.provider.lifetime, self.provider.refreshes = 3, False
+        self.provider.lifetime, self.provider.refreshes = 4, False
         session = self.sign_in()
         eventually(lambda: self.ask("GET", "/session", session)[0], 401)
 
@@ -150,6 +150,11 @@ class SignInTest(unittest.TestCase):
             page.run("[...document.querySelectorAll('button')]"
                      ".find(button => button.innerText === 'Sign out').click()")
             page.see("Sign in with 127.0.0.1", "#sign-in")
+            self.provider.sign_in(page, url, "jane")
+            page.see("oidc:jane", ".shell")
+            page.run("return fetch('/session', {method: 'DELETE', headers: "
+                     "{Authorization: `Bearer ${localStorage.session}`}}).then(() => null)")
+            page.see("You are not signed in")
             self.provider.overrides = {"groups": [1]}
             self.provider.sign_in(page, url, "jane")
             page.see("The cluster does not accept this account")

@@ -10,6 +10,7 @@ import http.server
 import json
 import ssl
 import subprocess
+import sys
 import threading
 import time
 import types
@@ -153,8 +154,8 @@ class _Server(http.server.ThreadingHTTPServer):
         self.socket.bind(self.server_address)  # Without the base class's DNS lookup.
 
     def handle_error(self, request, client_address):
-        with contextlib.suppress(OSError):  # Browsers drop connections.
-            raise
+        if not isinstance(sys.exc_info()[1], OSError):  # Browsers drop connections.
+            super().handle_error(request, client_address)
 
 
 class Provider:

@@ -47,8 +47,14 @@ async function checkAccepted() {
   throw new Error('The cluster does not accept this account. Ask its administrator.');
 }
 
+// Reloads only once, because the user may decline in order to copy unsaved text.
 function reloadWhenSignedOut() {
-  request('/session').catch(error => error.status === 401 && location.reload());
+  const timer = setInterval(async () => {
+    const answer = await request('/session').catch(error => error);
+    if (answer.status !== 401) return;
+    clearInterval(timer);
+    location.reload();
+  }, SESSION_CHECK_MS);
 }
 
 function signInHelp() {
@@ -131,7 +137,7 @@ async function start() {
   } catch (error) {
     return showSignedOut(error.message);
   }
-  if (provider.issuer) setInterval(reloadWhenSignedOut, SESSION_CHECK_MS);
+  if (provider.issuer) reloadWhenSignedOut();
   await identify();
   installShortcuts();
   setRenderer(() => {
