@@ -140,7 +140,8 @@ class DevTest(unittest.TestCase):
         cluster = real_cluster.Cluster(host, self.addCleanup, "--nodes", "2")
         for name in "node-0", "node-1":
             address, port = endpoint(cluster.call("GET", f"/api/v1/nodes/{name}"))
-            self.assertIn(f"10250 of {address} is in use, so the kubelet listens on port {port}",
+            self.assertIn(f"10250 of {address} is in use or left to another kubelet, so this one "
+                          f"uses port {port}",
                           cluster.log())
             client = machines.Api(f"{address}:{port}", enter=host.entered)
             client.tls = cluster.tls

@@ -215,7 +215,7 @@ absl::Status LocalNodes::Add(int index) {
   if (machine_ != nullptr && one.kubelet_port != 0 &&
       one.kubelet_port != streaming::kStandardKubeletPort) {
     Logger(sink_, one.name)
-        .Warning("port %d of %s is in use, so the kubelet listens on port %d",
+        .Warning("port %d of %s is in use or left to another kubelet, so this one uses port %d",
                  streaming::kStandardKubeletPort, node.host_ip, one.kubelet_port);
   }
   if (!options_.worker_name.empty()) worker_options_ = node;

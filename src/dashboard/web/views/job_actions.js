@@ -108,7 +108,7 @@ function stateButtons(job) {
       : suspendButton(job, 'Resume', 'The Job creates its pods.');
   }
   const requeued = queue
-    ? ` It returns to the queue ${queue}, which resumes it as soon as there is room.`
+    ? ` It returns to the queue ${queue}, which resumes it as soon as it fits.`
     : '';
   return suspendButton(job, 'Suspend', `Its running pods are deleted.${requeued}`);
 }
