@@ -83,7 +83,9 @@ class Fork(unittest.TestCase):
 
     def test_the_child_has_none_of_the_descriptors_and_exits_cleanly(self):
         image.write_image(self.directory / "image.tar")
-        done = subprocess.run([sys.executable, "-u", "-c", BUSY_PARENT], cwd=self.directory,
+        # Python 3.12 and later warn of every fork in a process with threads.
+        command = [sys.executable, "-u", "-Wignore:This process:DeprecationWarning"]
+        done = subprocess.run([*command, "-c", BUSY_PARENT], cwd=self.directory,
                               text=True, capture_output=True, timeout=100, check=False)
         self.assertEqual(done.stdout.splitlines(), [
             str(["/dev/null", f"{self.directory}/own"]), "True", "True", "7", "0 ADDED"],
