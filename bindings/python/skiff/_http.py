@@ -51,6 +51,14 @@ def wait_readable(fd: int, seconds: float | None) -> bool:
     return bool(poll.poll(None if seconds is None else min(86400, seconds) * 1000))
 
 
+def clear_tls_errors() -> None:
+    """Empties OpenSSL's error queue of this thread. Python 3.13 leaves a socket's error there, and
+    then raises it for every later read that would block, on any connection."""
+    with contextlib.suppress(ssl.SSLError):
+        # The ssl module has no call for this, but it clears the queue after an unknown cipher.
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("unknown")
+
+
 def shut_down(sock: socket.socket) -> None:
     """Wakes whoever waits on a socket, and leaves its descriptor and its TLS state alone."""
     with contextlib.suppress(OSError):
@@ -102,6 +110,7 @@ class Body:
         except WOULD_BLOCK:
             return None
         except (OSError, ValueError) as error:
+            clear_tls_errors()
             raise errors.UnavailableError(
                 f"the connection to the API server broke: {error}") from error
         return data
@@ -183,6 +192,7 @@ class Transport:
             if sock is not None:
                 sock.close()
             if isinstance(error, (OSError, http.client.HTTPException)):
+                clear_tls_errors()
                 self.check_open()
                 raise errors.UnavailableError(
                     f"cannot reach the API server at {self.endpoint.url}: {error}") from error

@@ -10,7 +10,16 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from . import errors
 from ._backend import Object, Reconnecting
-from ._http import WOULD_BLOCK, Body, Query, Transport, shut_down, status_error, wait_readable
+from ._http import (
+    WOULD_BLOCK,
+    Body,
+    Query,
+    Transport,
+    clear_tls_errors,
+    shut_down,
+    status_error,
+    wait_readable,
+)
 from ._library import Deadline
 from .streams import Event, iterate_events
 
@@ -260,4 +269,5 @@ class ExecStream(_Polled[bytes]):
         except WOULD_BLOCK:
             return None
         except (OSError, websocket.WebSocketException) as error:
+            clear_tls_errors()
             raise errors.UnavailableError(f"the connection of the exec broke: {error}") from error
