@@ -1,12 +1,13 @@
 #include "cluster/workers/worker_routes.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "apiserver/auth/authenticator.h"
 #include "apiserver/http/answer.h"
-#include "base/ipv4.h"
+#include "base/ip_address.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
 #include "cluster/workers/cluster_nodes.h"
@@ -27,8 +28,11 @@ bool MayReachApiServer(const std::string& ip, const apiserver::Server& server) {
   for (const auto& [member, address] : PublishedServerAddresses(*server.snapshot())) {
     if (client::HostOfAddress(address) == ip) return true;
   }
-  const absl::StatusOr<Subnet> services = Subnet::Parse(server.network().service_cidr);
-  return !services.ok() || services->Contains(ParseIpv4(ip).value_or(0));
+  const auto services = IpPrefix::ParseList(server.network().service_cidr);
+  const std::optional<Ip> address = Ip::Parse(ip);
+  if (!services.ok() || !address) return true;
+  return std::any_of(services->begin(), services->end(),
+                     [&](const IpPrefix& range) { return range.Contains(*address); });
 }
 
 }  // namespace
