@@ -30,8 +30,9 @@ void RejectFamilyPolicy(const corev1::ServiceSpec& spec, std::string why, Family
                                        api::JsonString(spec.ip_family_policy()), std::move(why)));
 }
 
-// Only a change to SingleStack releases the second family.
-void DowngradeFamilies(const corev1::ServiceSpec& old, corev1::ServiceSpec* spec,
+// Only a change to SingleStack releases the second family. Unless `strict`, a shorter ipFamilies is
+// accepted with any policy: earlier releases accepted it from Services that have no second address.
+void DowngradeFamilies(const corev1::ServiceSpec& old, bool strict, corev1::ServiceSpec* spec,
                        FamilyErrors* errors) {
   if (spec->ip_family_policy() == "SingleStack") {
     if (spec->cluster_ips_size() == 2 && absl::c_equal(spec->cluster_ips(), old.cluster_ips())) {
@@ -45,7 +46,7 @@ void DowngradeFamilies(const corev1::ServiceSpec& old, corev1::ServiceSpec* spec
   if (spec->cluster_ips_size() == 1 && old.cluster_ips_size() == 2) {
     RejectFamilyPolicy(*spec, "must be 'SingleStack' to release the secondary cluster IP", errors);
   }
-  if (spec->ip_families_size() == 1 && old.ip_families_size() == 2) {
+  if (strict && spec->ip_families_size() == 1 && old.ip_families_size() == 2) {
     RejectFamilyPolicy(*spec, "must be 'SingleStack' to release the secondary IP family", errors);
   }
 }
@@ -118,8 +119,8 @@ absl::Status SettleServiceFamilies(const api::ClusterNetwork& network,
   }
   const std::vector<std::string> configured = network.Families();
   FamilyErrors errors;
-  if (old != nullptr) DowngradeFamilies(*old, spec, &errors);
-  CheckSingleStack(*spec, &errors);
+  if (old != nullptr) DowngradeFamilies(*old, !is_free && configured.size() == 2, spec, &errors);
+  if (!is_free || configured.size() == 2) CheckSingleStack(*spec, &errors);
   InferFamilies(configured, spec, &errors);
   if (errors.empty() && !is_free) CheckFamiliesConfigured(configured, *spec, &errors);
   if (!errors.empty()) return api::Invalid(api::ResourceOf<corev1::Service>(), name, errors);
