@@ -36,7 +36,7 @@ absl::StatusOr<std::string> AddressFollower::Candidate() const {
   }
   absl::StatusOr<std::string> found;
   for (const std::string& server : link_->identity().servers) {
-    found = LocalIpTowards(server);
+    found = LocalIpTowards(server, current);
     if (found.ok()) break;
   }
   return found;

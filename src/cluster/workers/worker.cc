@@ -86,7 +86,7 @@ absl::StatusOr<WorkerIdentity> PlanIdentity(const WorkerOptions& options,
   }
   if (!options.node_ip.empty()) out.node_ip = options.node_ip;
   if (!IsLocalIp(out.node_ip)) {
-    SKIFF_ASSIGN_OR_RETURN(out.node_ip, LocalIpTowards(out.servers.front()));
+    SKIFF_ASSIGN_OR_RETURN(out.node_ip, LocalIpTowards(out.servers.front(), out.node_ip));
   }
   return out;
 }

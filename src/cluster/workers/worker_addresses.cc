@@ -10,6 +10,7 @@
 #include <memory>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -81,10 +82,11 @@ absl::StatusOr<std::string> ResolveServerIp(const std::string& address, bool pre
   return TextOfIp(found->ai_addr, found->ai_addrlen);
 }
 
-absl::StatusOr<std::string> LocalIpTowards(const std::string& address) {
-  int error = EINVAL;
+absl::StatusOr<std::string> LocalIpTowards(const std::string& address, const std::string& like) {
+  int error = EAFNOSUPPORT;
   for (const bool prefer_ipv6 : {false, true}) {
     SKIFF_ASSIGN_OR_RETURN(const std::string ip, ResolveServerIp(address, prefer_ipv6));
+    if (!like.empty() && absl::StrContains(ip, ':') != absl::StrContains(like, ':')) continue;
     const ResolvedAddresses server = NumericSocketAddress(ip, kDefaultApiPort);
     if (server == nullptr) continue;
     sockaddr_storage storage{};

@@ -17,8 +17,10 @@ absl::StatusOr<std::string> ServerAddressOf(const std::string& url);
 // kUnavailable: it has none.
 absl::StatusOr<std::string> ResolveServerIp(const std::string& address, bool prefer_ipv6 = false);
 
-// Returns the source address that the routing table chooses for the server. Sends no packet.
-absl::StatusOr<std::string> LocalIpTowards(const std::string& address);
+// Returns the source address that the routing table chooses for the server. Sends no packet. The
+// result has the family of the address `like`; if that is empty, IPv4 is preferred.
+absl::StatusOr<std::string> LocalIpTowards(const std::string& address,
+                                           const std::string& like = "");
 
 // Whether `ip` is an IP address of this machine.
 bool IsLocalIp(const std::string& ip);
