@@ -6,6 +6,7 @@
     python3 conformance.py --no-build DIR [SPECS]           with what DIR holds already
     python3 conformance.py --etcd DIR [SPECS]               the objects are stored in an etcd
     python3 conformance.py --netpol DIR                     the NetworkPolicy specs for TCP and UDP
+    python3 conformance.py --dual-stack DIR [SPECS]         the IPv6DualStack specs, on two hosts
 
 The Go build needs the module proxy. The specs then run in a network namespace with no route out.
 The last line says how many passed. The exit status is 1 if a spec fails that left_out.txt does not
@@ -43,8 +44,12 @@ go list -m -f '{{.Dir}}' k8s.io/kubernetes > source
 AT_ONCE = 8  # Most of a test is waiting.
 SERIAL = r"\[Serial\]"
 NETPOL = r"Netpol (API|NetworkPolicy|\[LinuxOnly\])"  # Those for SCTP have a tag before these.
+DUAL_STACK = r"\[Feature:IPv6DualStack\]"
+DUAL_STACK_OPTIONS = ["--cluster-cidr", "10.42.0.0/16,fd00:42::/56"]
 SERVER_IP = "192.0.2.1"
 SERVER_HOST = f"ip link add lan up type bridge; ip address add {SERVER_IP}/24 dev lan"
+SERVER_HOST_IPV6 = "ip address add 2001:db8::1/64 dev lan nodad"
+WORKER_HOST_IPV6 = ["sh", "-ec", 'ip address add 2001:db8::2/64 dev eth0 nodad; exec "$@"', "sh"]
 # $0 is a process on the server's host.
 WORKER_HOST = """
 ip link set lo up
@@ -118,10 +123,11 @@ def running(command, log_path):
             process.terminate()
 
 
-def worker_command(data, place):
+def worker_command(data, place, dual_stack=False):
     """Returns the command that joins a worker from a new namespace at the far end of a veth."""
     token = subprocess.check_output([SKIFF, "token", "create", "--data-dir", data], text=True)
-    return ["unshare", "--net", "sh", "-ec", WORKER_HOST, str(os.getpid()), SKIFF, "node",
+    return ["unshare", "--net", "sh", "-ec", WORKER_HOST, str(os.getpid()),
+            *(WORKER_HOST_IPV6 if dual_stack else []), SKIFF, "node",
             "--server", f"https://{SERVER_IP}:6443", "--token", token.strip(), "--name", "node-1",
             "--data-dir", f"{place}/worker", "--stop-pods"]
 
@@ -148,10 +154,14 @@ def run(kept, name, options, layout):
         if two_hosts:
             subprocess.run(["sh", "-ec", SERVER_HOST], check=True)
             stack.callback(subprocess.run, ["ip", "link", "del", "lan"], check=True)
+        if layout.dual_stack:
+            subprocess.run(["sh", "-ec", SERVER_HOST_IPV6], check=True)
+            command += DUAL_STACK_OPTIONS
         stack.enter_context(running([*command, "--nodes", nodes, "--data-dir", data, "--listen",
                                      address, "--kubeconfig", config], kept / f"{name}.log"))
         if two_hosts:
-            stack.enter_context(running(worker_command(data, place), kept / f"{name}-worker.log"))
+            stack.enter_context(running(worker_command(data, place, layout.dual_stack),
+                                        kept / f"{name}-worker.log"))
         return run_against(kept, name, options, config)
 
 
@@ -198,10 +208,13 @@ def main():
     parser.add_argument("--two-hosts", action="store_true")
     parser.add_argument("--etcd", action="store_true")
     parser.add_argument("--netpol", action="store_true")
+    parser.add_argument("--dual-stack", action="store_true")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("directory", type=pathlib.Path)
     parser.add_argument("focus", nargs="?")
     arguments = parser.parse_args()
+    if arguments.dual_stack:
+        arguments.two_hosts, arguments.focus = True, arguments.focus or DUAL_STACK
     kept = arguments.directory.resolve()
     if arguments.isolated:
         focus = NETPOL if arguments.netpol else arguments.focus
