@@ -191,7 +191,8 @@ std::optional<int> HostNetwork::PodMtu(const Ip& underlay, IpFamily family) cons
 Ip HostNetwork::MainAddress(IpFamily family, const Ip& beside) const {
   const int preferred_link = LinkWith(beside).value_or(Link()).index;
   Ip best = Ip::Any(family);
-  int best_rank = 0;
+  // Another link's address, such as that of a Docker bridge, may be the same on every machine.
+  int best_rank = beside.IsUnspecified() ? 0 : 1;
   for (const LinkAddress& assigned : addresses_) {
     if (assigned.address.family() != family || !assigned.stable || assigned.address.IsLoopback() ||
         IsSkiffLink(NameOf(assigned.link))) {

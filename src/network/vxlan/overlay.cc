@@ -123,6 +123,8 @@ void Overlay::ScheduleSync() {
 absl::Status Overlay::Sync() {
   std::set<Ip> host_addresses;
   for (const IpFamily family : {IpFamily::kIpv4, IpFamily::kIpv6}) {
+    // IPv6 pods may have an IPv4 underlay, but not the reverse.
+    if (family == IpFamily::kIpv6 && node_->LayoutOf(family) == nullptr) continue;
     SKIFF_ASSIGN_OR_RETURN(const auto assigned, node_->host_routing().Addresses(family));
     for (const LinkAddress& one : assigned) host_addresses.insert(one.address);
   }
