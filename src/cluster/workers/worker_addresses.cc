@@ -48,7 +48,7 @@ ResolvedAddresses NumericSocketAddress(const std::string& ip, int port) {
 absl::StatusOr<std::string> ServerAddressOf(const std::string& url) {
   const absl::string_view text = absl::StripSuffix(absl::StripPrefix(url, "https://"), "/");
   int port = kDefaultApiPort;
-  const bool bracketed = text.starts_with("[");
+  const bool bracketed = absl::StartsWith(text, "[");
   const size_t colon = text.find(':', bracketed ? text.find(']') : 0);
   absl::string_view host = text.substr(0, colon);
   in6_addr ipv6{};
