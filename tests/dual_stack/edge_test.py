@@ -194,6 +194,7 @@ class Cases:
                 probe.settimeout(DROPPED_AFTER)
                 return probe.connect_ex(("fe80::aa", 8099, 0, socket.if_nametoindex("eth0"))) == 0
 
+        eventually(connects)
         self.policy("deny", policyTypes=["Egress"])
         expect([(self.near, self.web.ip6, 8080)], [(self.web, self.near.ip6, 8080)])
         self.assertFalse(connects())
