@@ -237,11 +237,11 @@ absl::Status NodeNamespace::InspectHost() {
   const NodeLayout& own = link_layout();
   if (own.has_underlay()) SKIFF_RETURN_IF_ERROR(found.LinkWith(own.underlay).status());
   mtu_ = PodMtuOn(found).value_or(kEthernetMtu);
-  if (const int room = found.PodMtu(own.underlay, own.family()).value_or(mtu_); room < mtu_) {
+  if (const int fits = found.PodMtu(own.underlay, own.family()).value_or(mtu_); fits < mtu_) {
     warnings_.push_back(absl::StrCat(
-        "the host's link has room for pod packets of ", room, " bytes, but IPv6 needs ", mtu(),
+        "the host's link carries pod packets of ", fits, " bytes, but IPv6 needs ", mtu(),
         ", so large packets to other machines may be lost; raise the link's MTU by ",
-        mtu() - room));
+        mtu() - fits));
   }
   return absl::OkStatus();
 }
