@@ -4,7 +4,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 build=$(cd "$1" && pwd)
 if [ -z "${WEED:-}" ]; then
-  sh "$here/fetch.sh" "$build/seaweedfs"
+  sh "$here/get_seaweedfs.sh" "$build/seaweedfs"
   export WEED="$build/seaweedfs/bin/weed"
 fi
 SKIFF_BINARY="$build/skiff" PYTHONPATH="$here/.." \
