@@ -103,11 +103,11 @@ def ginkgo(kept, report, options, suite_options=()):
             (spec["State"] != "skipped" or "Failure" in spec)}
 
 
-def run_against(kept, name, options, kubeconfig):
+def run_against(kept, name, options, kubeconfig, suite_options=()):
     """Runs specs on an existing cluster, and returns their states."""
     return ginkgo(kept, kept / f"{name}.json", options,
                   [f"--kubeconfig={kubeconfig}", "--allowed-not-ready-nodes=-1",
-                   "--disable-log-dump", "--dump-logs-on-failure=false"])
+                   "--disable-log-dump", "--dump-logs-on-failure=false", *suite_options])
 
 
 @contextlib.contextmanager
@@ -162,7 +162,9 @@ def run(kept, name, options, layout):
         if two_hosts:
             stack.enter_context(running(worker_command(data, place, layout.dual_stack),
                                         kept / f"{name}-worker.log"))
-        return run_against(kept, name, options, config)
+        # Most dual-stack specs skip themselves unless they are told the number of nodes.
+        return run_against(kept, name, options, config,
+                           ["--num-nodes=2"] if layout.dual_stack else [])
 
 
 def summarize(wanted, states, total):
