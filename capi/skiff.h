@@ -164,8 +164,8 @@ SKIFF_API void skiff_options_set_member(skiff_options* options, const char* name
                                         const char* listen, const char* advertise,
                                         const char* token);
 
-/* The network settings, which are fixed when the cluster is created: the IPv4 range of pod
- * addresses (/8 to /24; default: a free 10.N.0.0/16), the IPv4 range of ClusterIPs (/8 to /28;
+/* The network settings, which are fixed when the cluster is created: the ranges (IPv4, IPv6 or
+ * both) of pods (IPv4: /8 to /24; default: a free 10.N.0.0/16) and of ClusterIPs (IPv4: /8 to /28;
  * default "10.96.0.0/16"), the node ports (default "30000-32767") and the DNS domain (default
  * "cluster.local"). The string is copied. NULL or "": the value stored in the data directory, or
  * the default. skiff_cluster_open returns INVALID for a malformed value, and CONFLICT for one that
@@ -1359,7 +1359,7 @@ SKIFF_API skiff_code skiff_token_revoke(const char* data_dir, const char* token_
 /* For skiff_worker_open. `server` is "https://HOST:PORT". Both may be NULL after the first join. */
 SKIFF_API void skiff_options_set_join(skiff_options* options, const char* server,
                                       const char* token);
-/* The Node's name (NULL: the host's) and its IPv4 address (NULL: the one that reaches the server).
+/* The Node's name (NULL: the host's) and its IP address (NULL: the one that reaches the server).
  */
 SKIFF_API void skiff_options_set_node(skiff_options* options, const char* name, const char* ip);
 SKIFF_API void skiff_options_add_node_label(skiff_options* options, const char* key,

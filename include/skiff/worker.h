@@ -52,7 +52,7 @@ struct WorkerOptions {
   std::string data_dir;
   // The Node's name. Empty: the name it has joined under, or else the host's.
   std::string name;
-  // The IPv4 address at which servers and other nodes reach this machine. Empty: the one that it
+  // The IP address at which servers and other nodes reach this machine. Empty: the one that it
   // had before if it still has it, or else the one that reaches the server.
   std::string node_ip;
   std::map<std::string, std::string> labels;

@@ -80,7 +80,7 @@ class Cluster(Members, Embedded):
     virtual clock they need "fake" and cannot listen.
 
     The network settings are fixed when the cluster is created; None means the stored value or the
-    default.  cluster_cidr: the IPv4 range of pods.  service_cidr: the range of ClusterIPs
+    default.  cluster_cidr: the IP ranges of pods.  service_cidr: the range of ClusterIPs
     ("10.96.0.0/16").  service_node_port_range: "30000-32767".  cluster_domain: "cluster.local".
 
     disable: built-in add-ons to switch off: "ingress", "load-balancer", "metrics",
