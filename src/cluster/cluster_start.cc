@@ -18,6 +18,27 @@
 #include "http/bind.h"
 
 namespace skiff::cluster {
+namespace {
+
+LocalNodesOptions NodeOptionsFrom(const ClusterOptions& options) {
+  LocalNodesOptions nodes;
+  nodes.count = options.nodes;
+  if (options.member.has_value()) nodes.prefix = options.member->name + "-";
+  nodes.runtime = options.runtime;
+  nodes.lightweight = options.lightweight_nodes;
+  nodes.custom_runtimes = options.extensions.runtimes;
+  nodes.registries_file = options.registries;
+  nodes.devices_file = options.devices;
+  nodes.direct_routing = options.direct_routing;
+  nodes.ipv6_routed = options.ipv6_routed;
+  nodes.pod_max_pids = options.pod_max_pids;
+  nodes.eviction_hard = options.eviction_hard;
+  nodes.strict = options.strict;
+  nodes.process_env = options.process_env;
+  return nodes;
+}
+
+}  // namespace
 
 absl::Status LocalCluster::Start() {
   SKIFF_RETURN_IF_ERROR(CheckOptions(options_));
@@ -38,24 +59,11 @@ absl::Status LocalCluster::Start() {
   if (options_.test_api) MakeTestApi();
   SKIFF_RETURN_IF_ERROR(MakeControllers());
   SKIFF_RETURN_IF_ERROR(OpenManifestDirectory());
-  LocalNodesOptions nodes;
-  nodes.count = options_.nodes;
-  if (options_.member.has_value()) nodes.prefix = options_.member->name + "-";
-  nodes.runtime = options_.runtime;
-  nodes.lightweight = options_.lightweight_nodes;
+  LocalNodesOptions nodes = NodeOptionsFrom(options_);
   nodes.pod_rules = pod_rules;
   nodes.home = home_->path();
-  nodes.custom_runtimes = options_.extensions.runtimes;
   nodes.api_in_pods = api_in_pods_;
-  nodes.registries_file = options_.registries;
-  nodes.devices_file = options_.devices;
-  nodes.direct_routing = options_.direct_routing;
-  nodes.ipv6_routed = options_.ipv6_routed;
-  nodes.pod_max_pids = options_.pod_max_pids;
-  nodes.eviction_hard = options_.eviction_hard;
-  nodes.strict = options_.strict;
   nodes.limitation_log = &limitations_;
-  nodes.process_env = options_.process_env;
   nodes.network = network_;
   nodes.reached_at = ReachedAt();
   if (virtual_time_ != nullptr) {
