@@ -1,5 +1,6 @@
 #!/bin/sh
-# Usage: get_seaweedfs.sh DIR. Puts SeaweedFS from conda-forge at DIR/bin/weed. Needs curl, unzip and zstd.
+# Usage: get_seaweedfs.sh DIR. Puts SeaweedFS from conda-forge at DIR/bin/weed.
+# Needs curl, unzip and zstd.
 set -eu
 dir=$1
 name=seaweedfs-4.18-hfc2019e_0

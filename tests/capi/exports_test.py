@@ -22,7 +22,7 @@ def run(*command):
 
 def names(*path):
     text = ROOT.joinpath(*path).read_text()
-    return set(re.findall(r"\b(skiff_[a-z_]+)\(", re.sub(r"/\*.*?\*/", "", text, flags=re.S)))
+    return set(re.findall(r"\b(skiff_[a-z0-9_]+)\(", re.sub(r"/\*.*?\*/", "", text, flags=re.S)))
 
 
 def main(library):
@@ -41,7 +41,7 @@ def main(library):
     declared = names("capi", "skiff.h")
     findings += [f"{name}: declared in skiff.h or exported, but not both"
                  for name in sorted(functions ^ declared)]
-    bound = set(re.findall(r'"(skiff_[a-z_]+)":',
+    bound = set(re.findall(r'"(skiff_[a-z0-9_]+)":',
                            (ROOT / "bindings/python/skiff/_library.py").read_text()))
     findings += [f"{name}: bound in Python, but not exported" for name in sorted(bound - functions)]
     tested = set()
