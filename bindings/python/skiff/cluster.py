@@ -153,8 +153,7 @@ class Cluster(Members, Embedded):
             if runtime not in runtimes:
                 runtimes.append(runtime)
             runtime = runtime.name
-        texts = [_text(None if data_dir is None else os.fsencode(data_dir)), _text(runtime),
-                 _text(listen)]
+        texts = [_path(data_dir), _text(runtime), _text(listen)]
         numbers = [_number(nodes, 32), _number(verbosity, 32)]
         pointer, error = ctypes.c_void_p(), ctypes.c_void_p()
         options = ctypes.c_void_p(lib.skiff_options_new())
@@ -177,10 +176,8 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_ingress_trusted_proxies(
                 options, _text(ingress_trusted_proxies if isinstance(ingress_trusted_proxies, str)
                                else ",".join(ingress_trusted_proxies)))
-            lib.skiff_options_set_registries(
-                options, _text(None if registries is None else os.fsencode(registries)))
-            lib.skiff_options_set_devices(
-                options, _text(None if devices is None else os.fsencode(devices)))
+            lib.skiff_options_set_registries(options, _path(registries))
+            lib.skiff_options_set_devices(options, _path(devices))
             lib.skiff_options_set_direct_routing(options, int(direct_routing))
             lib.skiff_options_set_eviction_hard(options, _text(eviction_hard))
             for name, value in _virtual_environment().items():
@@ -189,8 +186,7 @@ class Cluster(Members, Embedded):
             lib.skiff_options_set_strict(options, int(strict))
             lib.skiff_options_set_pod_max_pids(options, pod_max_pids)
             lib.skiff_options_set_auto_complete(options, int(auto_complete))
-            lib.skiff_options_set_pod_rules(
-                options, _text(None if pod_rules is None else os.fsencode(pod_rules)))
+            lib.skiff_options_set_pod_rules(options, _path(pod_rules))
             lib.skiff_options_set_auto_advance(options, int(auto_advance))
             lib.skiff_options_set_manifest_dir(options, _path(manifest_dir))
             lib.skiff_options_set_backup_config(options, _path(backup_config))
