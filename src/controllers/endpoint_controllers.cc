@@ -5,7 +5,7 @@
 #include "controllers/controllers.h"
 #include "controllers/endpoint_slices.h"
 #include "controllers/endpoints.h"
-#include "controllers/pods_on_nodes.h"
+#include "controllers/informer_index.h"
 #include "controllers/service_pods.h"
 #include "controllers/slice_mirroring.h"
 #include "controllers/slice_packing.h"
@@ -42,14 +42,17 @@ void OnPodsOfServices(client::Informer& pods, client::Informer& services, Runner
   });
 }
 
+// Returns the key of the Service or the Endpoints that a slice belongs to.
+std::string ServiceKeyOf(const api::Object& slice) {
+  return absl::StrCat(slice.meta().namespace_(), "/", api::LabelOf(slice.meta(), kSliceService));
+}
+
 // Those that one controller keeps for the service or the Endpoints of that key.
 std::vector<api::ObjectPtr> SlicesOf(const std::string& key, const char* manager,
-                                     const client::Informer& slices) {
-  const size_t slash = key.find('/');
-  std::vector<api::ObjectPtr> out = slices.In(key.substr(0, slash));
+                                     InformerIndex* by_service) {
+  std::vector<api::ObjectPtr> out = by_service->With(key);
   std::erase_if(out, [&](const api::ObjectPtr& slice) {
-    return api::LabelOf(slice->meta(), kSliceService) != key.substr(slash + 1) ||
-           api::LabelOf(slice->meta(), kSliceManager) != manager;
+    return api::LabelOf(slice->meta(), kSliceManager) != manager;
   });
   return out;
 }
@@ -59,8 +62,7 @@ void OnSlices(const char* manager, client::Informer& slices, Runner* runner) {
   slices.AddHandler([manager, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     for (const api::ObjectPtr& slice : {before, now}) {
       if (slice == nullptr || api::LabelOf(slice->meta(), kSliceManager) != manager) continue;
-      runner->Enqueue(absl::StrCat(slice->meta().namespace_(), "/",
-                                   api::LabelOf(slice->meta(), kSliceService)));
+      runner->Enqueue(ServiceKeyOf(*slice));
     }
   });
 }
@@ -72,27 +74,29 @@ void ControllerManager::AddEndpointSlices() {
   client::Informer& pods = informers_.Of<corev1::Pod>();
   client::Informer& nodes = informers_.Of<corev1::Node>();
   client::Informer& slices = informers_.Of<EndpointSlice>();
-  Runner* runner = Add("endpointslice-controller",
-                       [&, times = TriggerTimes()](const std::string& key) mutable -> Plan {
-                         EndpointSlicesObserved observed;
-                         observed.service = services.Get(key);
-                         if (observed.service == nullptr) {
-                           times.Forget(key);
-                           return {};
-                         }
-                         observed.pods = PodsOf(*observed.service, pods);
-                         observed.slices = SlicesOf(key, kSliceController, slices);
-                         observed.node = [&nodes](const std::string& name) {
-                           return nodes.Get(absl::StrCat("/", name));
-                         };
-                         observed.trigger = times.Next(*observed.service, observed.pods);
-                         return ReconcileEndpointSlices(observed);
-                       });
+  const auto by_service = InformerIndex::Follow(slices, ServiceKeyOf);
+  Runner* runner =
+      Add("endpointslice-controller",
+          [&, by_service, times = TriggerTimes()](const std::string& key) mutable -> Plan {
+            EndpointSlicesObserved observed;
+            observed.service = services.Get(key);
+            if (observed.service == nullptr) {
+              times.Forget(key);
+              return {};
+            }
+            observed.pods = PodsOf(*observed.service, pods);
+            observed.slices = SlicesOf(key, kSliceController, by_service.get());
+            observed.node = [&nodes](const std::string& name) {
+              return nodes.Get(absl::StrCat("/", name));
+            };
+            observed.trigger = times.Next(*observed.service, observed.pods);
+            return ReconcileEndpointSlices(observed);
+          });
   OnOwn(services.resource(), runner);
   OnPodsOfServices(pods, services, runner);
   OnSlices(kSliceController, slices, runner);
   // Pods may be seen before their node, and a zone may be told late.
-  const auto on_nodes = PodsOnNodes::Follow(pods);
+  const auto on_nodes = IndexPodsByNode(pods);
   nodes.AddHandler([&, runner, on_nodes](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     const api::ObjectPtr& node = now != nullptr ? now : before;
     if (node == nullptr || !nodes.synced()) return;  // At the start every service is looked at.
@@ -100,7 +104,7 @@ void ControllerManager::AddEndpointSlices() {
         api::LabelOf(before->meta(), kZone) == api::LabelOf(now->meta(), kZone)) {
       return;
     }
-    for (const api::ObjectPtr& pod : on_nodes->On(node->meta().name())) {
+    for (const api::ObjectPtr& pod : on_nodes->With(node->meta().name())) {
       WakeServicesOf(*pod, services, runner);
     }
   });
@@ -132,10 +136,12 @@ void ControllerManager::AddSliceMirroring() {
   client::Informer& services = informers_.Of<corev1::Service>();
   client::Informer& endpoints = informers_.Of<corev1::Endpoints>();
   client::Informer& slices = informers_.Of<EndpointSlice>();
-  Runner* runner = Add("endpointslice-mirroring-controller", [&](const std::string& key) {
-    return ReconcileMirror(
-        {endpoints.Get(key), services.Get(key), SlicesOf(key, kMirrorController, slices)});
-  });
+  const auto by_service = InformerIndex::Follow(slices, ServiceKeyOf);
+  Runner* runner =
+      Add("endpointslice-mirroring-controller", [&, by_service](const std::string& key) {
+        return ReconcileMirror({endpoints.Get(key), services.Get(key),
+                                SlicesOf(key, kMirrorController, by_service.get())});
+      });
   OnOwn(services.resource(), runner);
   OnOwn(endpoints.resource(), runner);
   OnSlices(kMirrorController, slices, runner);

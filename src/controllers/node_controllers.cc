@@ -7,8 +7,8 @@
 #include "api/same.h"
 #include "controllers/controllers.h"
 #include "controllers/event_ttl.h"
+#include "controllers/informer_index.h"
 #include "controllers/pod_gc.h"
-#include "controllers/pods_on_nodes.h"
 
 namespace skiff::controllers {
 namespace {
@@ -77,13 +77,13 @@ NodeObserved ControllerManager::Observe(const api::ObjectPtr& object) {
 }
 
 void ControllerManager::AddNodes() {
-  const auto pods = PodsOnNodes::Follow(informers_.Of<corev1::Pod>());
+  const auto pods = IndexPodsByNode(informers_.Of<corev1::Pod>());
   Runner* runner = Add("node-controller", [this, pods](const std::string& key) -> Plan {
     const api::ObjectPtr node = informers_.Of<corev1::Node>().Get(key);
     if (node == nullptr) return {};
     NodeObserved observed = Observe(node);
     if (NeedsPods(node->As<corev1::Node>(), observed.silent_for)) {
-      observed.pods = pods->On(node->meta().name());
+      observed.pods = pods->With(node->meta().name());
     }
     return ReconcileNode(observed);
   });
@@ -164,14 +164,14 @@ void ControllerManager::AddPodGc() {
                                  : missing_nodes_.emplace(node, observed.now).first->second;
     return ReconcilePodGc(observed);
   });
-  const auto pods = PodsOnNodes::Follow(informers_.Of<corev1::Pod>());
+  const auto pods = IndexPodsByNode(informers_.Of<corev1::Pod>());
   informers_.Of<corev1::Node>().AddHandler(
       [this, runner, pods](const api::ObjectPtr& before, const api::ObjectPtr& now) {
         if (now != nullptr) missing_nodes_.erase(now->meta().name());
         const bool given_up = IsOutOfService(now) && !IsOutOfService(before);
         if (!given_up && (now != nullptr || before == nullptr)) return;
         const std::string& name = (now != nullptr ? now : before)->meta().name();
-        for (const api::ObjectPtr& pod : pods->On(name)) {
+        for (const api::ObjectPtr& pod : pods->With(name)) {
           runner->Enqueue(client::Informer::KeyOf(*pod));
         }
       });
@@ -182,7 +182,7 @@ void ControllerManager::AddPodGc() {
         if (now == nullptr) {
           if (before == nullptr) return;
           const std::string& left = before->As<corev1::Pod>().spec().node_name();
-          if (missing_nodes_.contains(left) && pods->On(left).empty()) ForgetNode(*before);
+          if (missing_nodes_.contains(left) && pods->With(left).empty()) ForgetNode(*before);
           return;
         }
         const bool leaving = now->meta().has_deletion_timestamp();

@@ -123,8 +123,8 @@ void AddClashes(const std::vector<std::string>& addresses, const NodePorts& port
     if (!absl::c_linear_search(addresses, address)) continue;
     errors->push_back(AddressError(address, "provided IP is already allocated"));
   }
+  if (ports.empty()) return;
   const NodePorts taken = NodePortsOf(other);
-  if (taken.empty()) return;
   for (const auto& [field, port] : ports) {
     if (std::any_of(taken.begin(), taken.end(),
                     [port = port](const auto& one) { return one.second == port; })) {
