@@ -23,6 +23,7 @@ inline constexpr char kUplinkName[] = "host0";
 inline constexpr char kPodLinkPrefix[] = "pod";
 inline constexpr char kAnyPodLink[] = "pod*";
 inline constexpr char kVxlanName[] = "vxlan0";
+inline std::string PodLinkName(uint32_t number) { return kPodLinkPrefix + std::to_string(number); }
 
 inline constexpr uint16_t kVxlanPort = 4789;
 inline constexpr int kVxlanOverhead = 50;
@@ -42,6 +43,7 @@ inline Ip HostLinkLocal() { return LinkLocalAddress(2); }
 // node's network namespace, the host address to the host's end of the link to that namespace.
 inline Ip RouterAddress(const IpPrefix& pod_subnet) { return pod_subnet.base; }
 inline Ip HostAddress(const IpPrefix& pod_subnet) { return pod_subnet.base + 1; }
+inline constexpr uint32_t kFirstPodNumber = 2;
 
 // A node's addresses in one family. A dual-stack node has two layouts, which differ only in `pods`,
 // `services`, `cluster_pods`, `direct_subnet` and `other_address`.

@@ -15,11 +15,8 @@
 namespace skiff::network {
 namespace {
 
-constexpr uint32_t kFirstPodNumber = 2;
 constexpr size_t kMaxKeptAddresses = 128;
 constexpr char kPodInterface[] = "eth0";
-
-std::string PodLinkName(uint32_t number) { return absl::StrCat(kPodLinkPrefix, number); }
 
 uint32_t PodNumberCount(const NodeLayout& layout) {
   return static_cast<uint32_t>(layout.returning_address().value() - layout.pods.base.value()) -
@@ -184,7 +181,8 @@ absl::Status PodLinks::ConfigureIpv6(uint32_t number, int outer, int inner,
     SKIFF_RETURN_IF_ERROR(pod_routing->SetAddress(inner, address));
   }
   SKIFF_RETURN_IF_ERROR(pod_routing->SetNeighbour(inner, RouterLinkLocal(), MacFor(link.router())));
-  return pod_routing->SetRoute({IpPrefix::All(IpFamily::kIpv6), inner, RouterLinkLocal()});
+  // With a preferred source, the kernel skips source address selection for each connection.
+  return pod_routing->SetRoute({IpPrefix::All(IpFamily::kIpv6), inner, RouterLinkLocal(), address});
 }
 
 absl::Status PodLinks::Release(const std::string& pod_uid) {

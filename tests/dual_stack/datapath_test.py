@@ -1,5 +1,6 @@
 """IPv6 traffic of real pods: on one host with two nodes, and between two hosts."""
 
+import ipaddress
 import os
 import signal
 import socket
@@ -104,7 +105,9 @@ class DualStack(unittest.TestCase):
         with self.far.socket(UDP, 0.5, socket.AF_INET6) as sink:
             sink.bind(("::", 9000))
             reaches(self.near, self.far.ipv6, 8080, "far", UDP)
-            for source in "fd00:10:244::77", self.near.ipv6:
+            # The second is the address of the node's next pod link.
+            neighbour = str(ipaddress.ip_address(self.near.ipv6) + 1)
+            for source in "fd00:10:244::77", neighbour, self.near.ipv6:
                 with self.near.socket(UDP, family=socket.AF_INET6) as client:
                     client.setsockopt(socket.IPPROTO_IP, IP_FREEBIND, 1)
                     client.bind((source, 0))

@@ -74,6 +74,8 @@ NftRule& NftRule::LoadField(NftField field, uint32_t target) {
       return LoadConntrack(NFT_CT_MARK, /*original=*/false, target);
     case NftField::kPacketMark:
       return LoadMeta(NFT_META_MARK, target);
+    case NftField::kInputInterface:
+      return LoadMeta(NFT_META_IIFNAME, target);
   }
   return *this;
 }
@@ -103,7 +105,7 @@ NftRule& NftRule::Interface(uint32_t key, const std::string& name, NftMatch matc
   if (value.back() == '*') {
     value.pop_back();
   } else {
-    value.resize(16);  // IFNAMSIZ
+    value.resize(kInterfaceNameSize);
   }
   return LoadMeta(key, kFirstRegister).Compare(value, match);
 }
@@ -195,7 +197,11 @@ NftRule& NftRule::AppendField(NftField field) {
                        field == NftField::kDestinationAddress ||
                        field == NftField::kOriginalAddress;
   LoadField(field, next_register_);
-  next_register_ += address ? AddressWords() : 1;
+  if (field == NftField::kInputInterface) {
+    next_register_ += kInterfaceNameSize / 4;
+  } else {
+    next_register_ += address ? AddressWords() : 1;
+  }
   return *this;
 }
 

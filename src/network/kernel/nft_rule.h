@@ -24,7 +24,10 @@ enum class NftField {
   kOriginalPort,        // ct original proto-dst
   kConnectionMark,      // ct mark
   kPacketMark,          // meta mark
+  kInputInterface,      // meta iifname
 };
+
+inline constexpr uint32_t kInterfaceNameSize = 16;  // IFNAMSIZ
 
 enum class NftMatch { kIs, kIsNot };
 

@@ -35,7 +35,9 @@ uint32_t ConcatenatedType(const std::vector<NftType>& parts, IpFamily family) {
 
 uint32_t ConcatenatedSize(const std::vector<NftType>& parts, IpFamily family) {
   uint32_t size = 0;
-  for (const NftType part : parts) size += IsIpv6Part(part, family) ? 16 : 4;
+  for (const NftType part : parts) {
+    size += IsIpv6Part(part, family) || part == NftType::kInterface ? 16 : 4;
+  }
   return size;
 }
 
@@ -69,6 +71,12 @@ NftTuple& NftTuple::Port(uint16_t port) { return Address(uint32_t{port} << 16); 
 
 NftTuple& NftTuple::Address(const Ip& address) {
   bytes_ += address.Bytes();
+  return *this;
+}
+
+NftTuple& NftTuple::Interface(std::string name) {
+  name.resize(kInterfaceNameSize);
+  bytes_ += name;
   return *this;
 }
 

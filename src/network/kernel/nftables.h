@@ -14,7 +14,13 @@ namespace skiff::network {
 
 // The numbers by which nft(8) knows how to print the parts of an element. kAddress stands for
 // an address of the table's family.
-enum class NftType : uint32_t { kAddress = 7, kProtocol = 12, kPort = 13, kMark = 19 };
+enum class NftType : uint32_t {
+  kAddress = 7,
+  kProtocol = 12,
+  kPort = 13,
+  kMark = 19,
+  kInterface = 41
+};
 
 enum class NftHook : uint32_t { kPrerouting, kInput, kForward, kOutput, kPostrouting };
 
@@ -29,6 +35,7 @@ class NftTuple {
   NftTuple& Protocol(uint8_t protocol);
   NftTuple& Port(uint16_t port);
   NftTuple& Mark(uint32_t mark);
+  NftTuple& Interface(std::string name);
 
   // These read the part that starts at that four-byte word. A part that is missing reads as zero.
   Ip IpAt(size_t index, IpFamily family) const;

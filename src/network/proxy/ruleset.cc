@@ -13,6 +13,7 @@ constexpr uint32_t kMaxAffinityEntries = 262144;
 constexpr char kActionsMap[] = "actions";
 constexpr char kRememberMap[] = "remember";
 constexpr char kHairpinSet[] = "hairpin";
+constexpr char kPodSourcesSet[] = "pod_sources";
 
 constexpr NftField kSource = NftField::kSourceAddress;
 constexpr NftField kDestination = NftField::kDestinationAddress;
@@ -43,12 +44,23 @@ void AddRefuseChain(NftBatch* batch) {
   batch->AddRule("refuse", batch->Rule().RejectWithPortUnreachable());
 }
 
-// IPv6 has no rp_filter. Without this rule a pod could use a source that a policy admits.
-void AddSourceCheck(NftBatch* batch) {
+// IPv6 has no rp_filter. Without this rule a pod could use a source that a policy admits. The set
+// pairs each pod link with its address, which spares nearly all packets the slower route lookup.
+void AddSourceCheck(const NodeLayout& node, NftBatch* batch) {
   constexpr int kBeforeConntrack = -300;
+  batch->AddSet({kPodSourcesSet, {NftType::kInterface, NftType::kAddress}});
+  for (uint32_t number = kFirstPodNumber; node.pods.base + number < node.returning_address();
+       ++number) {
+    batch->AddElement(kPodSourcesSet,
+                      {NftTuple().Interface(PodLinkName(number)).Address(node.pods.base + number)});
+  }
   batch->AddBaseChain("source_check", "filter", NftHook::kPrerouting, kBeforeConntrack);
-  batch->AddRule("source_check",
-                 batch->Rule().InputInterface(kAnyPodLink).FailsReversePath().Drop());
+  batch->AddRule("source_check", batch->Rule()
+                                     .InputInterface(kAnyPodLink)
+                                     .Load({NftField::kInputInterface, kSource})
+                                     .InSet(kPodSourcesSet, kNot)
+                                     .FailsReversePath()
+                                     .Drop());
 }
 
 // Refuses the connections to ::1 that would otherwise wait at the socket that reserves the port,
@@ -104,7 +116,7 @@ void AddHostSourceNat(const NodeLayout& node, const std::string& host_link, NftB
 void ResetNodeTable(const NodeLayout& node, NftBatch* batch) {
   batch->ResetTable();
   AddNodeSets(node, batch);
-  if (node.is_v6()) AddSourceCheck(batch);
+  if (node.is_v6()) AddSourceCheck(node, batch);
   AddRefuseChain(batch);
 
   const std::string in = "prerouting";
