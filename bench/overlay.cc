@@ -1,6 +1,7 @@
 // TCP between pods on two hosts: Skiff's overlay beside a VXLAN made by hand with `ip`. The hosts
 // are network namespaces joined by a veth pair. The baseline has flannel's layout, a bridge and a
-// VXLAN device on each host, without any netfilter rule.
+// VXLAN device on each host, without any netfilter rule. With IPv6 the baseline is Skiff's overlay
+// with IPv4.
 #include <sys/socket.h>
 
 #include <thread>
@@ -26,6 +27,7 @@ constexpr size_t kStreamBytes = size_t{1} << 29;
 // pod at fd00:99:0:N::2.
 struct TwoHosts {
   bool ipv6 = false;
+  std::unique_ptr<ApiInProcess> api;  // Null if the hosts are connected by hand.
   std::vector<NetworkNamespace> hosts;
   std::vector<NetworkNamespace> pods;
   std::vector<std::unique_ptr<network::NodeNetwork>> networks;
@@ -56,23 +58,6 @@ struct TwoHosts {
   }
 };
 
-absl::Status ConnectByHandIpv6(const TwoHosts& two, int n) {
-  const std::string host = absl::StrFormat(
-      "echo 1 > /proc/sys/net/ipv6/conf/all/forwarding; "
-      "echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad; "
-      "ip link add br0 mtu 1430 up type bridge; ip address add fd00:99:0:%1$d::1/64 dev br0; "
-      "ip link add pod mtu 1430 up master br0 type veth peer name eth0 mtu 1430 netns %3$s; "
-      "ip link add vx0 up type vxlan id 1 dstport 4789 remote 2001:db8::%2$d dev eth0; "
-      "ip address add fe80::%1$d/64 dev vx0; "
-      "ip route add fd00:99:0:%2$d::/64 via fe80::%2$d dev vx0",
-      n, 3 - n, PathOf(two.pods[n - 1]));
-  SKIFF_RETURN_IF_ERROR(RunIn(two.hosts[n - 1], host));
-  return RunIn(two.pods[n - 1],
-               absl::StrFormat("ip address add fd00:99:0:%1$d::2/64 dev eth0 nodad; "
-                               "ip link set eth0 up; ip route add default via fd00:99:0:%1$d::1",
-                               n));
-}
-
 absl::Status ConnectByHand(const TwoHosts& two, int n) {
   const std::string host = absl::StrFormat(
       "echo 1 > /proc/sys/net/ipv4/ip_forward; ip link add br0 mtu 1450 up type bridge; "
@@ -89,8 +74,11 @@ absl::Status ConnectByHand(const TwoHosts& two, int n) {
                                n));
 }
 
-absl::Status ConnectBySkiff(TwoHosts* two, int n, const std::string& dir, client::Client* client,
-                            UvExecutor* loop) {
+absl::Status ConnectBySkiff(TwoHosts* two, int n, const std::string& dir, UvExecutor* loop) {
+  if (two->api == nullptr) {
+    SKIFF_ASSIGN_OR_RETURN(two->api, ApiInProcess::Open(dir + "/store"));
+  }
+  client::Client* const client = two->api->server();
   const network::NodeLayout layout{
       .node_name = absl::StrCat("host-", n),
       .state_dir = absl::StrCat(dir, "/", n),
@@ -181,27 +169,28 @@ double MedianRatio(std::vector<double> ours, const std::vector<double>& baseline
 absl::StatusOr<Result> MeasureOverlay(const Options& options, bool ipv6) {
   SKIFF_RETURN_IF_ERROR(IsolateNetwork());
   const Scratch scratch;
-  SKIFF_ASSIGN_OR_RETURN(const auto api, ApiInProcess::Open(scratch.path() + "/store"));
+  const Scratch peer_scratch;
   UvExecutor loop("skiff-network");
   TwoHosts by_skiff;
-  TwoHosts by_hand;
-  by_skiff.ipv6 = by_hand.ipv6 = ipv6;
+  TwoHosts peer;
+  by_skiff.ipv6 = ipv6;
   SKIFF_RETURN_IF_ERROR(by_skiff.Create());
-  SKIFF_RETURN_IF_ERROR(by_hand.Create());
+  SKIFF_RETURN_IF_ERROR(peer.Create());
   for (const int n : {1, 2}) {
-    SKIFF_RETURN_IF_ERROR(ConnectBySkiff(&by_skiff, n, scratch.path(), api->server(), &loop));
-    SKIFF_RETURN_IF_ERROR(ipv6 ? ConnectByHandIpv6(by_hand, n) : ConnectByHand(by_hand, n));
+    SKIFF_RETURN_IF_ERROR(ConnectBySkiff(&by_skiff, n, scratch.path(), &loop));
+    SKIFF_RETURN_IF_ERROR(ipv6 ? ConnectBySkiff(&peer, n, peer_scratch.path(), &loop)
+                               : ConnectByHand(peer, n));
   }
   std::this_thread::sleep_for(std::chrono::seconds(1));  // Until the nodes have seen each other.
   TcpSamples ours;
   TcpSamples baseline;
   for (int round = 0; round < 3 * options.rounds; ++round) {
     SKIFF_RETURN_IF_ERROR(ours.Measure(by_skiff));
-    SKIFF_RETURN_IF_ERROR(baseline.Measure(by_hand));
+    SKIFF_RETURN_IF_ERROR(baseline.Measure(peer));
   }
   Result result;
   result.figures = ours.Figures();
-  result.peer_name = "VXLAN made with ip";
+  result.peer_name = ipv6 ? "IPv4" : "VXLAN made with ip";
   result.peer = baseline.Figures();
   result.ratios = {{"throughput", MedianRatio(ours.gigabits, baseline.gigabits)},
                    {"round_trips", MedianRatio(ours.round_trips, baseline.round_trips)}};

@@ -1,5 +1,6 @@
 // The Service proxy at scale: new connections a second through a ClusterIP with 10,000 Services
-// beside one Service, and the time from an endpoint change until traffic follows it.
+// beside one Service, and the time from an endpoint change until traffic follows it. With IPv6 the
+// peer is a cluster with as many IPv4 Services.
 #include <fstream>
 #include <thread>
 
@@ -36,8 +37,7 @@ class ServiceCluster {
     services_ = services;
     ClusterOptions options;
     if (family_ == IpFamily::kIpv6) {
-      // The two clusters share the host, so each needs its own pod range.
-      options.cluster_cidr = absl::StrFormat("fd00:244:%x::/56", services);
+      options.cluster_cidr = "fd00:10:244::/56";
       options.service_cidr = "fd00:10:96::/112";
     }
     SKIFF_ASSIGN_OR_RETURN(cluster_, Cluster::Open(options));
@@ -95,7 +95,8 @@ class ServiceCluster {
   Ip ClusterIpOf(int service) const { return first_ip_ + service; }
 
   absl::StatusOr<NetworkNamespace> StartPod(const std::string& name) {
-    const std::string marker = absl::StrFormat("skiff-bench-%d-%s-%d", getpid(), name, services_);
+    const std::string marker =
+        absl::StrFormat("skiff-bench-%d-%s-%s-%d", getpid(), name, FamilyName(family_), services_);
     const std::string pod = absl::StrFormat(
         R"({"apiVersion":"v1","kind":"Pod","metadata":{"name":"%s"},"spec":{"containers":[{"name":)"
         R"("c","image":"bench:v1",)"
@@ -152,16 +153,17 @@ absl::StatusOr<Result> MeasureServices(const Options& options, IpFamily family) 
   SKIFF_RETURN_IF_ERROR(
       RunIn(host, "sh " SKIFF_SOURCE_DIR "/examples/make-image.sh bench:v1 " + image));
   ServiceCluster many(family);
-  ServiceCluster one(family);
+  ServiceCluster peer(IpFamily::kIpv4);
+  const bool ipv6 = family == IpFamily::kIpv6;
   SKIFF_RETURN_IF_ERROR(many.Start(image, kManyServices));
-  SKIFF_RETURN_IF_ERROR(one.Start(image, 1));
+  SKIFF_RETURN_IF_ERROR(peer.Start(image, ipv6 ? kManyServices : 1));
   std::vector<double> with_many;
-  std::vector<double> with_one;
+  std::vector<double> with_peer;
   std::vector<double> ratios;
   for (int round = 0; round < 3 * options.rounds; ++round) {
     SKIFF_ASSIGN_OR_RETURN(with_many.emplace_back(), many.ConnectionsPerSecond(1));
-    SKIFF_ASSIGN_OR_RETURN(with_one.emplace_back(), one.ConnectionsPerSecond(1));
-    ratios.push_back(with_many.back() / with_one.back());
+    SKIFF_ASSIGN_OR_RETURN(with_peer.emplace_back(), peer.ConnectionsPerSecond(1));
+    ratios.push_back(with_many.back() / with_peer.back());
   }
   std::vector<double> changes;
   for (int i = 0; i < kEndpointChanges; ++i) {
@@ -175,8 +177,8 @@ absl::StatusOr<Result> MeasureServices(const Options& options, IpFamily family) 
                     {"connections_per_second_to_all_services", spread},
                     {"endpoint_change_p50_ms", Quantile(changes, 0.5)},
                     {"endpoint_change_p99_ms", Quantile(changes, 0.99)}};
-  result.peer_name = "one Service";
-  result.peer = {{"connections_per_second", Quantile(with_one, 0.5)}};
+  result.peer_name = ipv6 ? "IPv4" : "one Service";
+  result.peer = {{"connections_per_second", Quantile(with_peer, 0.5)}};
   result.ratio = Quantile(ratios, 0.5);
   return result;
 }
