@@ -1,2 +1,2 @@
-# The directory of manifests and images. Needs no root.
-skiff_script_tests(manifest_dir)
+# The directory of manifests and images. Only the test of a full disk needs root.
+skiff_script_tests(manifest_dir SKIP_RETURN_CODE 77)

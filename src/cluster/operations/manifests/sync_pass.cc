@@ -81,6 +81,7 @@ absl::Status SyncPass::Apply() {
          "it is missing, and an empty directory has replaced the one that held it. Nothing is "
          "pruned; mount the directory, or create a file such as .keep in it");
   }
+  leftovers_ = Leftovers();  // First, because a full disk refuses records but allows deletions.
   SaveRecords();
   return absl::OkStatus();
 }
@@ -223,9 +224,10 @@ void SyncPass::Plan(const ManifestFile& file, FileRecord* record) {
   }
   record->entries = std::move(entries);
   record->folders = in_.scan.FoldersAbove(record->file);
-  if (const absl::Status saved = SaveRecord(in_.objects, record); !saved.ok()) {
-    all_read_ = false;
-    return Fail(record->file, "ApplyFailed", saved.message());
+  // Only new objects must be recorded before they are applied.
+  if (listed.size() > earlier.size()) {
+    const absl::Status saved = SaveRecord(in_.objects, record);
+    if (!saved.ok()) return Fail(record->file, "ApplyFailed", saved.message());
   }
   steps_.insert(steps_.end(), steps.begin(), steps.end());
 }
@@ -295,7 +297,7 @@ void SyncPass::Prune() {
   for (const FileRecord& record : others_) {
     for (const auto& entry : record.entries) declared.insert(Key(entry.id));
   }
-  for (const Leftover& leftover : Leftovers()) {
+  for (const Leftover& leftover : leftovers_) {
     if (in_.stopping()) break;
     FileRecord& record = records_.at(leftover.record);
     const absl::Status status = PruneObject(record.file, leftover.id, declared);

@@ -37,7 +37,7 @@ class SyncPass {
   // could not run; the failures of single files are in problems().
   absl::Status Apply();
   // After Apply: whether objects have left their files, and every file could be read.
-  bool CanPrune() const { return all_read_ && !Leftovers().empty(); }
+  bool CanPrune() const { return all_read_ && !leftovers_.empty(); }
   // Deletes those objects. Call it only when the directory has stopped changing.
   void Prune();
 
@@ -77,6 +77,7 @@ class SyncPass {
   // The first declaration of each object. Its document is null if the file cannot be read.
   std::map<ObjectId, Step> first_;
   std::vector<Step> steps_;
+  std::vector<Leftover> leftovers_;
   bool all_read_ = true;
   Problems problems_;
 };
