@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
+#include <map>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -55,7 +56,8 @@ void PrintBackupWarnings(const std::vector<std::string>& warnings) {
   for (const std::string& warning : warnings) std::cerr << "Warning: " << warning << "\n";
 }
 
-// A machine that started empty after a loss makes backups too, so the newest may be the wrong one.
+// A trial restore, or a machine that started empty after a loss, makes backups too, so the newest
+// may be the wrong one.
 absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::StoredBackup>& all,
                                                    const std::string& name) {
   const auto chosen = std::find_if(all.rbegin(), all.rend(), [&](const auto& one) {
@@ -70,15 +72,22 @@ absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::St
     return absl::DataLossError(absl::StrCat("backup ", name, " is ", chosen->state,
                                             chosen->damage.empty() ? "" : ": ", chosen->damage));
   }
+  if (!name.empty()) return *chosen;
+  std::map<std::string, std::string> newest;  // By cluster and origin; a complete one if possible.
   for (const backups::StoredBackup& other : all) {
-    if (!name.empty() || other.state == "unfinished") continue;
-    if (other.id.cluster != chosen->id.cluster) {
-      return absl::FailedPreconditionError(
-          "the destination has backups of several clusters: name one of `skiff backup list`");
-    }
+    if (other.state == "unfinished") continue;
+    std::string& shown = newest[other.id.cluster + other.id.origin];
+    if (shown.empty() || other.state == "complete") shown = other.name;
     if (other.name > chosen->name) {
       PrintBackupWarnings({"the newer backup " + other.name + " is " + other.state});
     }
+  }
+  if (newest.size() > 1) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the destination has backups of several clusters, or from before and after a restore: "
+        "name one, such as ",
+        absl::StrJoin(newest, " or ",
+                      [](std::string* out, const auto& one) { *out += one.second; })));
   }
   return *chosen;
 }

@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "cluster/data_dir_mount.h"
 #include "cluster/data_dir_path.h"
+#include "cluster/recovery/unfinished_restore.h"
 #include "runtime/file_tree.h"
 
 namespace skiff::cluster {
@@ -78,6 +79,11 @@ absl::StatusOr<std::unique_ptr<Home>> Home::Open(const std::string& data_dir) {
 
 absl::Status Home::Make(const std::string& data_dir) {
   SKIFF_RETURN_IF_ERROR(CheckDataDirMounted(data_dir));
+  if (UnfinishedRestore(data_dir).exists()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("`skiff backup restore` has not finished in data directory ", data_dir,
+                     ": repeat it, or erase the directory with `skiff reset --delete-data`"));
+  }
   std::error_code error;
   const fs::path absolute = fs::absolute(data_dir, error);
   fs::create_directories(absolute, error);

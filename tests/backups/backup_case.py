@@ -29,6 +29,12 @@ class BackupCase(unittest.TestCase):
             fields.setdefault("directory", str(self.backups))
         self.config.write_text(json.dumps(fields))
 
+    def mount(self, path, size):
+        path.mkdir(exist_ok=True)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "none", path], check=True)
+        self.addCleanup(subprocess.run, ["umount", "-l", path], check=True)
+        return path
+
     def server(self, *flags, name="a", data=None, command="server"):
         """Returns a server that has not been started."""
         data = self.directory / (data or name)
@@ -43,6 +49,12 @@ class BackupCase(unittest.TestCase):
         server = self.server(*flags, **options)
         image.load_image(server.data, self.directory / "image.tar")
         return server.start()
+
+    def sized_class(self, server):
+        server.api.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {
+            "metadata": {"name": "sized"}, "provisioner": "local-path.skiff.dev",
+            "volumeBindingMode": "WaitForFirstConsumer", "parameters": {"enforceSize": "true"}})
+        return "sized"
 
     def run_pod(self, server, name, script="sleep 1000", annotations=None, **claim):
         """Runs a pod that has a claim of the same name at /data. Returns the claim's directory."""

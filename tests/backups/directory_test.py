@@ -73,15 +73,12 @@ class DirectoryTest(BackupCase):
         keys.write_bytes(base64.b64encode(os.urandom(32)))
         old = self.server_with_image("--encryption-key-file", keys)
         old.api.call("POST", SECRETS, {"metadata": {"name": "s"}, "stringData": {"k": "hunter2"}})
-        old.api.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {
-            "metadata": {"name": "sized"}, "provisioner": "local-path.skiff.dev",
-            "volumeBindingMode": "WaitForFirstConsumer", "parameters": {"enforceSize": "true"}})
         plain = self.run_pod(old, "plain")
         fill(plain)
         before = describe(plain)
         self.run_pod(old, "sized", "echo rows: $(cat /data/rows); sleep 1000",
                      {"pre-hook": "echo 42 > /data/rows", "post-hook": '["rm", "/data/rows"]'},
-                     storageClassName="sized")
+                     storageClassName=self.sized_class(old))
         old.api.call("POST", "/api/v1/persistentvolumes", {"metadata": {"name": "host"}, "spec": {
             "capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"],
             "hostPath": {"path": str(self.directory)}}})
@@ -118,7 +115,10 @@ class DirectoryTest(BackupCase):
 
         def assert_refused(message=""):
             self.assertIn(message, self.restore("new", backup.name, code=1))
-            self.assertLessEqual(set(os.listdir(self.directory / "new")), {"images"})
+            left = set(os.listdir(self.directory / "new"))
+            self.assertLessEqual(left, {"images", "backup.restoring"})
+            self.assertLessEqual({path.name for path in self.directory.glob("new/backup.*/*")},
+                                 {"unfinished"})
 
         (self.directory / "new").mkdir()
         for file in list(backup.iterdir()):
@@ -148,9 +148,7 @@ class DirectoryTest(BackupCase):
         self.assertIn("skiff dev", self.restore("new"))
 
     def test_failures_are_reported_and_prune_nothing(self):
-        self.backups.mkdir()
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4m", "none", self.backups], check=True)
-        self.addCleanup(subprocess.run, ["umount", "-l", self.backups], check=True)
+        self.mount(self.backups, "4m")
         self.configure(keep=1, images=False)
         server = self.server_with_image()
         data = self.run_pod(server, "db", annotations={
@@ -238,9 +236,13 @@ class DirectoryTest(BackupCase):
         return eventually(lambda: server.api.get(f"{CLAIMS}/db")["spec"].get("volumeName"))
 
     def test_bad_configuration_is_refused(self):
+        (self.directory / "ca").touch()
+        empty_ca = {"endpoint": "https://127.0.0.1:1", "bucket": "b",
+                    "caFile": str(self.directory / "ca")}
         for fields, message in (({"keep": 0}, "keep must be"), ({"schedul": "x"}, "unknown field"),
                                 ({"schedule": "0 0 30 2 *"}, "never due"),
                                 ({"directory": "here"}, "absolute path"),
+                                ({"s3": empty_ca}, "s3.caFile must"),
                                 ({"s3": {"endpoint": "ftp://x"}}, "s3.endpoint")):
             self.configure(**fields)
             self.assertIn(message, skiff("backup", "list", "--backup-config", self.config, code=1))

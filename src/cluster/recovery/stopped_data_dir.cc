@@ -21,6 +21,7 @@
 #include "cluster/data_dir_path.h"
 #include "cluster/membership/member_identity.h"
 #include "cluster/membership/members.h"
+#include "cluster/recovery/unfinished_restore.h"
 #include "node/storage_volumes.h"
 #include "runtime/file_tree.h"
 #include "store/snapshot_file.h"
@@ -34,11 +35,13 @@ constexpr char kSetAsidePrefix[] = "replaced-";
 // What Skiff creates in a data directory. Those that identify one come last, so that an interrupted
 // deletion can be repeated.
 constexpr std::array kDataDirEntries = {
-    "backup.restoring",   "backup-hooks", "nodes",        "images",
-    "rootless-network",   "pki",          "network.json", "store.restoring",
-    "store.reencrypting", "admin.sock",   "api-address",  "join-tokens",
-    "temporary",          "datastore",    "worker",       "member",
-    "datastore.lock",     "store",        "pod-network"};
+    "backup-origin",    "backup-hooks",     "nodes",
+    "images",           "rootless-network", "pki",
+    "network.json",     "store.restoring",  "store.reencrypting",
+    "admin.sock",       "api-address",      "join-tokens",
+    "temporary",        "datastore",        "worker",
+    "member",           "datastore.lock",   "store",
+    "backup.restoring", "pod-network"};
 
 std::vector<std::string> NamesInDirectory(const std::string& directory) {
   std::vector<std::string> out;
@@ -84,6 +87,7 @@ std::vector<std::string> NodesWithVolumes(const std::string& dir) {
 
 bool IsDataDir(const std::string& dir) {
   return HoldsCluster(dir) || PathExists(dir + "/pod-network") || !SetAsideNames(dir).empty() ||
+         UnfinishedRestore(dir).exists() ||
          absl::c_any_of(NamesInDirectory(dir + "/nodes"), [&](const std::string& node) {
            return absl::StrContains(node, "node-") &&
                   PathExists(dir + "/nodes/" + node + "/volumes");
@@ -158,7 +162,10 @@ absl::StatusOr<StoppedDataDir> StoppedDataDir::Lock(const std::string& data_dir)
       "data directory ", data_dir, " is in use by a running cluster or worker: stop it first"));
 }
 
-absl::StatusOr<int> StoppedDataDir::RemovePods() const { return worker::RemoveLeftovers(path_); }
+absl::StatusOr<int> StoppedDataDir::RemovePods() const {
+  UnfinishedRestore(path_).Unmount();
+  return worker::RemoveLeftovers(path_);
+}
 
 absl::StatusOr<std::vector<std::string>> StoppedDataDir::DeleteData() const {
   SKIFF_RETURN_IF_ERROR(CheckDataDirMounted(path_));

@@ -68,6 +68,9 @@ absl::StatusOr<S3Config> ReadS3Config(const node::ConfigField& s3) {
   if (s3.Member("caFile").present()) {
     SKIFF_ASSIGN_OR_RETURN(const std::string file, s3.Member("caFile").Path());
     SKIFF_ASSIGN_OR_RETURN(out.ca_pem, ReadFileContents(file));
+    if (out.ca_pem.find("-----BEGIN ") == std::string::npos) {
+      return s3.Member("caFile").Error("must name a file with a PEM certificate");
+    }
   }
   SKIFF_RETURN_IF_ERROR(ReadS3Credentials(s3, &out));
   return out;

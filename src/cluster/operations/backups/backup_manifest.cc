@@ -54,7 +54,8 @@ absl::StatusOr<BackupManifest> FetchManifest(BackupDestination* destination,
 std::optional<BackupName> BackupName::Parse(const std::string& text) {
   std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits('-', 2));
   parts.resize(3);
-  BackupName out{absl::UnixEpoch(), parts[1], parts[2]};
+  const std::pair<std::string, std::string> ids = absl::StrSplit(parts[1], absl::MaxSplits('.', 1));
+  BackupName out{absl::UnixEpoch(), ids.first, ids.second, parts[2]};
   const std::string& time = parts[0];
   if (time.size() != 20 || out.cluster.size() != 8 || !IsBackupFileName(text)) return std::nullopt;
   // Without separators, %Y would take the digits of the month too.
@@ -67,7 +68,7 @@ std::optional<BackupName> BackupName::Parse(const std::string& text) {
 
 std::string BackupName::Format() const {
   return absl::StrCat(absl::FormatTime(kBackupTimeFormat, time, absl::UTCTimeZone()), "-", cluster,
-                      member.empty() ? "" : "-", member);
+                      ".", origin, member.empty() ? "" : "-", member);
 }
 
 std::string BackupManifest::Encode() const {

@@ -23,10 +23,11 @@ namespace skiff::cluster {
 
 inline constexpr char kBackupManifestFile[] = "backup.json";
 
-// "TIME-CLUSTER[-MEMBER]", which sorts by time.
+// "TIME-CLUSTER.ORIGIN[-MEMBER]", which sorts by time.
 struct BackupName {
   absl::Time time;
   std::string cluster;  // From the UID of kube-system, which no rename or restore changes.
+  std::string origin;   // The same for all servers of a cluster, and new after every restore.
   std::string member;
 
   static std::optional<BackupName> Parse(const std::string& text);

@@ -1,7 +1,6 @@
 #include "cluster/operations/backups/backup_restore.h"
 
 #include <fcntl.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include "cluster/nodes/images.h"
 #include "cluster/operations/backups/volume_unpacker.h"
 #include "cluster/recovery/stopped_data_dir.h"
+#include "cluster/recovery/unfinished_restore.h"
 #include "cluster/serving/secret_file.h"
 #include "node/sized_volume.h"
 #include "node/storage_volumes.h"
@@ -49,8 +49,8 @@ class BackupRestore {
         manifest_(backup.manifest),
         options_(options),
         dir_(options.data_dir),
-        staging_(dir_ + "/backup.restoring"),
-        marker_(store::RestoreInProgress(StoreOf(dir_))) {
+        unfinished_(dir_),
+        staging_(unfinished_.staging()) {
     result_.member = options.member.empty() ? backup.id.member : options.member;
   }
 
@@ -62,20 +62,21 @@ class BackupRestore {
     SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(dir_));
     SKIFF_ASSIGN_OR_RETURN(const StoppedDataDir lock, StoppedDataDir::Lock(dir_));
     SKIFF_RETURN_IF_ERROR(PrepareDirectory());
-    if (const absl::Status staged = Stage(); !staged.ok()) {
-      runtime::RemoveTree(staging_).IgnoreError();
-      if (whole()) rmdir(marker_.c_str());
-      return staged;
+    absl::Status status = Stage();
+    if (status.ok()) status = Publish();
+    if (!status.ok()) {
+      unfinished_.Undo().IgnoreError();  // The next attempt tries again.
+      return status;
     }
-    SKIFF_RETURN_IF_ERROR(Publish());
-    SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(staging_));
+    SKIFF_RETURN_IF_ERROR(unfinished_.Finish());
     return result_;
   }
 
  private:
   bool whole() const { return options_.node.empty(); }
-  std::string VolumesOf(const BackupVolume& volume) const {
-    return node::LocalPathDir(dir_ + "/nodes/" + volume.node);
+  // Returns the volume's path relative to the data directory.
+  static std::string PlaceOf(const BackupVolume& volume) {
+    return node::LocalPathDir("nodes/" + volume.node) + "/" + volume.handle;
   }
   runtime::ByteSource Open(const std::string& file) const {
     return ReadBackupFile(destination_, manifest_, file);
@@ -120,31 +121,24 @@ class BackupRestore {
     return absl::OkStatus();
   }
 
-  absl::Status PrepareDirectory() {
-    // No cluster has run on what an interrupted restore has published, so that can be replaced.
-    const bool repeated = whole() && !HasStore(dir_) && access(marker_.c_str(), F_OK) == 0 &&
-                          access((staging_ + "/publishing").c_str(), F_OK) == 0;
-    if (whole() && !repeated && HoldsCluster(dir_)) {
+  absl::Status PrepareDirectory() const {
+    SKIFF_RETURN_IF_ERROR(unfinished_.Undo());
+    if (whole() && (HoldsCluster(dir_) || !ListDirectory(StoreOf(dir_)).empty())) {
       return absl::FailedPreconditionError(
           absl::StrCat("data directory ", dir_, " holds a cluster: restore into a new directory, ",
                        "or erase this one with `skiff reset --delete-data`"));
     }
-    if (repeated) SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(dir_ + "/member"));
     for (const BackupVolume& volume : volumes_) {
-      const std::string path = VolumesOf(volume) + "/" + volume.handle;
-      if (repeated) SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(path));
+      const std::string path = dir_ + "/" + PlaceOf(volume);
       if (ListDirectory(path).empty()) continue;
       return absl::FailedPreconditionError(
           absl::StrCat(path, " already has data of claim ", volume.claim, ": move it away first"));
     }
-    umount2((staging_ + "/mount").c_str(), MNT_DETACH);
-    SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(staging_));
-    return MakeRestoreDirectory(staging_);
+    return unfinished_.Begin();
   }
 
   absl::Status Stage() {
     if (whole()) {
-      SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(marker_));
       SKIFF_RETURN_IF_ERROR(ReadAuthority());
       SKIFF_RETURN_IF_ERROR(StageSnapshot());
     }
@@ -212,12 +206,12 @@ class BackupRestore {
   absl::Status Unpack(const BackupVolume& volume, const std::string& dir, int64_t enforced_bytes,
                       std::vector<std::string>* warnings) const {
     if (enforced_bytes <= 0) return UnpackVolume(Open(volume.file()), dir, warnings);
-    const std::string mount_point = staging_ + "/mount";
+    const std::string mount_point = unfinished_.mount_point();
     const auto data = node::MountSizedVolume(dir, enforced_bytes, mount_point);
     absl::Status status =
         data.ok() ? UnpackVolume(Open(volume.file()), *data, warnings) : data.status();
     if (status.ok()) status = SyncFileSystem(mount_point);
-    umount2(mount_point.c_str(), MNT_DETACH);
+    unfinished_.Unmount();
     return status;
   }
 
@@ -267,12 +261,18 @@ class BackupRestore {
   }
 
   absl::Status Publish() {
-    SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(staging_ + "/publishing"));
+    std::vector<std::string> created;
+    if (whole()) created = {"store", store::RestoreInProgress("store"), "member", "network.json"};
+    if (!authority_.key_pem.empty() && result_.member.empty()) {
+      created.insert(created.end(), {"pki/ca.key", "pki/ca.crt"});
+    }
+    for (const BackupVolume& volume : volumes_) created.push_back(PlaceOf(volume));
+    SKIFF_RETURN_IF_ERROR(unfinished_.WillCreate(created));
     SKIFF_RETURN_IF_ERROR(SyncFileSystem(dir_));
     for (const BackupVolume& volume : volumes_) {
-      SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(VolumesOf(volume)));
       const std::string from = staging_ + "/" + volume.handle;
-      const std::string to = VolumesOf(volume) + "/" + volume.handle;
+      const std::string to = dir_ + "/" + PlaceOf(volume);
+      SKIFF_RETURN_IF_ERROR(MakeRestoreDirectory(to.substr(0, to.rfind('/'))));
       // Moving a directory takes the right to write to it.
       SKIFF_RETURN_IF_ERROR(runtime::AsFileOwner([&] {
         return rename(from.c_str(), to.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, to);
@@ -310,8 +310,8 @@ class BackupRestore {
   const BackupManifest& manifest_;
   const RestoreOptions& options_;
   const std::string dir_;
+  const UnfinishedRestore unfinished_;
   const std::string staging_;
-  const std::string marker_;
   std::vector<BackupVolume> volumes_;
   TlsIdentity authority_;
   RestoreResult result_;

@@ -6,8 +6,11 @@
 #include "absl/strings/str_join.h"
 #include "api/json_value.h"
 #include "base/elastic_pool.h"
+#include "base/read_file.h"
+#include "base/replace_file.h"
 #include "base/status.h"
 #include "cluster/control_plane/control_plane.h"
+#include "cluster/membership/member_identity.h"
 #include "cluster/objects/await.h"
 #include "cluster/operations/backups/backup_hooks.h"
 #include "cluster/operations/backups/backup_writer.h"
@@ -22,7 +25,7 @@ constexpr absl::Duration kBackupCatchUpDelay = absl::Minutes(1);
 // Another member may still be writing an unfinished backup that is younger.
 constexpr absl::Duration kAbandonedBackupAge = absl::Hours(48);
 
-// Returns the backups that `made` supersedes. `own` is this cluster's, the oldest first. A partial
+// Returns the backups that `made` supersedes. `own` is this origin's, the oldest first. A partial
 // backup never supersedes a complete one, nor one that has a volume which it lacks.
 std::vector<std::string> SupersededBackups(const std::vector<StoredBackup>& own,
                                            const BackupManifest& made, size_t keep) {
@@ -49,19 +52,25 @@ std::vector<std::string> SupersededBackups(const std::vector<StoredBackup>& own,
   return out;
 }
 
+std::string ShortBackupId(absl::string_view text) {
+  return runtime::DigestHex(runtime::DigestOf(text)).substr(0, 8);
+}
+
 class ScheduledBackups final : public Backups {
  public:
   ScheduledBackups(BackupConfig config, std::string path, std::string home, std::string member,
-                   Logger logger)
+                   bool in_etcd, Logger logger)
       : config_(std::move(config)),
         path_(std::move(path)),
         home_(std::move(home)),
         member_(std::move(member)),
+        in_etcd_(in_etcd),
         logger_(std::move(logger)) {}
 
   absl::Status Start(BackupSources sources) override {
     const MutexLock lock(&running_);
     sources_ = std::move(sources);
+    SKIFF_RETURN_IF_ERROR(ReadOrigin());
     events_ = std::make_shared<client::EventRecorder>(&sources_.control_plane->server(),
                                                       sources_.loop, "skiff-backup", "backup");
     LastSuccess();
@@ -120,8 +129,32 @@ class ScheduledBackups final : public Backups {
 
   std::string ClusterId() const {
     const api::ObjectPtr system = SystemNamespace();
-    if (system == nullptr) return "";
-    return runtime::DigestHex(runtime::DigestOf(system->meta().uid())).substr(0, 8);
+    return system == nullptr ? "" : ShortBackupId(system->meta().uid());
+  }
+
+  // The origin comes from something that the servers share and that a restore replaces: the CA of
+  // a cluster in etcd, or the Raft cluster's ID. A cluster without members draws one.
+  absl::Status ReadOrigin() {
+    if (in_etcd_) {
+      SKIFF_ASSIGN_OR_RETURN(const std::string ca, ReadFileContents(home_ + "/pki/ca.crt"));
+      origin_ = ShortBackupId(ca);
+    } else if (!member_.empty()) {
+      SKIFF_ASSIGN_OR_RETURN(const MemberIdentity identity, LoadIdentity(home_ + "/member"));
+      origin_ = ShortBackupId(absl::StrCat(identity.cluster_id));
+    } else {
+      const std::string path = home_ + "/backup-origin";
+      std::string seed = ReadFileContents(path).value_or("");
+      if (seed.empty()) {
+        seed = Rng::FromSystem().Uuid();
+        // A full disk must prevent neither the start nor a backup.
+        if (const absl::Status saved = ReplacePrivateFile(path, seed); !saved.ok()) {
+          logger_.Warning("backups made before the next start will not be pruned after it: %s",
+                          saved.message());
+        }
+      }
+      origin_ = ShortBackupId(seed);
+    }
+    return absl::OkStatus();
   }
 
   void Report(const char* reason, const std::string& message, bool warning = true) {
@@ -140,21 +173,32 @@ class ScheduledBackups final : public Backups {
     });
   }
 
-  absl::StatusOr<std::vector<StoredBackup>> ListOwn(BackupDestination* destination) const {
+  // Each list has the oldest first.
+  struct ClusterBackups {
+    std::vector<StoredBackup> own;
+    std::vector<StoredBackup> of_other_origins;
+  };
+
+  absl::StatusOr<ClusterBackups> List(BackupDestination* destination) const {
     SKIFF_ASSIGN_OR_RETURN(std::vector<StoredBackup> all, ListBackups(destination));
-    std::erase_if(all, [id = ClusterId()](const auto& one) { return one.id.cluster != id; });
-    return all;
+    const std::string cluster = ClusterId();
+    ClusterBackups out;
+    for (StoredBackup& one : all) {
+      if (one.id.cluster != cluster) continue;
+      (one.id.origin == origin_ ? out.own : out.of_other_origins).push_back(std::move(one));
+    }
+    return out;
   }
 
   absl::StatusOr<BackupManifest> WriteAndPrune() {
     const auto destination = OpenBackupDestination(config_, &stop_);
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<StoredBackup> own, ListOwn(destination.get()));
+    SKIFF_ASSIGN_OR_RETURN(const ClusterBackups stored, List(destination.get()));
     const auto remove = [&](const std::string& name) {
       if (const absl::Status removed = destination->Remove(name); !removed.ok()) {
         Report("BackupPruneFailed", absl::StrCat("cannot delete ", name, ": ", removed.message()));
       }
     };
-    for (const StoredBackup& old : own) {
+    for (const StoredBackup& old : stored.own) {
       if (old.state == "unfinished" &&
           (old.id.member == member_ || clock_.Now() - old.id.time > kAbandonedBackupAge)) {
         remove(old.name);
@@ -166,7 +210,7 @@ class ScheduledBackups final : public Backups {
                               std::move(done)(fresh.ok() ? absl::StatusOr<bool>(true) : fresh);
                             });
                           }).status());
-    const BackupName id{clock_.Now(), ClusterId(), member_};
+    const BackupName id{clock_.Now(), ClusterId(), origin_, member_};
     if (id.cluster.empty()) return absl::UnavailableError("namespace kube-system does not exist");
     const std::shared_ptr<const store::Snapshot> state = store.snapshot();
     absl::StatusOr<BackupManifest> made = WriteBackup(
@@ -175,7 +219,14 @@ class ScheduledBackups final : public Backups {
       destination->Remove(id.Format()).IgnoreError();  // The next backup tries again.
       return made;
     }
-    for (const std::string& name : SupersededBackups(own, *made, config_.keep)) remove(name);
+    for (const auto& name : SupersededBackups(stored.own, *made, config_.keep)) remove(name);
+    if (const auto& others = stored.of_other_origins; !others.empty()) {
+      Report("BackupsNotPruned",
+             absl::StrCat("backups from before a restore, or of another copy of this cluster, are "
+                          "not pruned: the destination has ",
+                          others.size(), ", and the newest is ", others.back().name,
+                          "; delete their folders when nobody needs them"));
+    }
     return made;
   }
 
@@ -190,17 +241,22 @@ class ScheduledBackups final : public Backups {
     }
   }
 
-  // Returns the time of the last complete backup, or else of the cluster's creation.
+  // Returns the time of the last complete backup, or else of the cluster's creation. Those of other
+  // origins count only until this one has a complete backup.
   absl::Time ReadLastBackup() {
     const absl::Time now = clock_.Now();
-    const auto own = ListOwn(OpenBackupDestination(config_, &stop_).get());
-    if (!own.ok()) {
-      if (!stop_.cancelled()) logger_.Warning("cannot list backups: %s", own.status().message());
+    const auto stored = List(OpenBackupDestination(config_, &stop_).get());
+    if (!stored.ok()) {
+      if (!stop_.cancelled()) logger_.Warning("cannot list backups: %s", stored.status().message());
       return now;
     }
-    const auto last = std::find_if(own->rbegin(), own->rend(),
-                                   [](const auto& one) { return one.state == "complete"; });
-    if (last == own->rend()) {
+    const StoredBackup* last = nullptr;
+    for (const auto* list : {&stored->of_other_origins, &stored->own}) {
+      for (const StoredBackup& one : *list) {
+        if (one.state == "complete") last = &one;
+      }
+    }
+    if (last == nullptr) {
       const api::ObjectPtr system = SystemNamespace();
       if (system == nullptr) return now;
       return absl::FromUnixSeconds(system->meta().creation_timestamp().seconds());
@@ -239,11 +295,13 @@ class ScheduledBackups final : public Backups {
   const std::string path_;
   const std::string home_;
   const std::string member_;
+  const bool in_etcd_;
   const Logger logger_;
   const SystemClock clock_{};
   http::Cancellation stop_;
   Mutex running_;  // Held during a backup.
   BackupSources sources_;
+  std::string origin_;
   std::shared_ptr<client::EventRecorder> events_;  // Used and destroyed on the loop.
   std::unique_ptr<ElasticPool> thread_ = std::make_unique<ElasticPool>(1);
 };
@@ -269,7 +327,8 @@ absl::StatusOr<std::shared_ptr<Backups>> Backups::Open(const ClusterOptions& opt
   }
   return std::shared_ptr<Backups>(std::make_shared<ScheduledBackups>(
       std::move(config), std::filesystem::absolute(options.backup_config, error), home,
-      options.member ? options.member->name : "", std::move(logger)));
+      options.member ? options.member->name : "", !options.datastore.endpoints.empty(),
+      std::move(logger)));
 }
 
 }  // namespace skiff::cluster
