@@ -8,9 +8,11 @@ import subprocess
 
 import support
 from backups.backup_case import BackupCase, skiff
+from etcd.etcd_members import make_certificate
 from support import eventually
 
 ENDPOINT = "http://127.0.0.1:8333"
+TLS_PORT = 8443
 
 
 def peak_bytes(server):
@@ -25,10 +27,14 @@ class S3Test(BackupCase):
             "name": "skiff", "credentials": [{"accessKey": "id", "secretKey": "secret/+"}],
             "actions": ["Admin", "Read", "Write", "List"]}]}))
         (self.directory / "weed").mkdir()
+        make_certificate(self.directory, "ca")
+        make_certificate(self.directory, "s3", "ca")
         with open(self.directory / "weed.log", "wb") as log:
             weed = subprocess.Popen(
                 [os.environ["WEED"], "server", "-ip=127.0.0.1", "-dir=.", "-s3", "-volume.max=50",
-                 "-master.volumeSizeLimitMB=64", f"-s3.config={users}"],
+                 "-master.volumeSizeLimitMB=64", f"-s3.config={users}",
+                 f"-s3.port.https={TLS_PORT}", f"-s3.cert.file={self.directory}/s3.crt",
+                 f"-s3.key.file={self.directory}/s3.key"],
                 cwd=self.directory / "weed", stdout=log, stderr=log)
         self.addCleanup(weed.wait)
         self.addCleanup(weed.kill)
@@ -47,7 +53,11 @@ class S3Test(BackupCase):
             self.configure(s3={**s3, "secretAccessKey": "wrong"})
             self.assertIn("SignatureDoesNotMatch",
                           skiff("backup", "list", "--backup-config", self.config, code=1))
-            self.configure(s3=s3, keep=1)
+            s3["endpoint"] = f"https://127.0.0.1:{TLS_PORT}"
+            self.configure(s3=s3)
+            self.assertIn("certificate",
+                          skiff("backup", "list", "--backup-config", self.config, code=1))
+            self.configure(s3={**s3, "caFile": str(self.directory / "ca.crt")}, keep=1)
             server = self.server_with_image()
             data = self.run_pod(server, "db")
             self.create(server)
