@@ -238,6 +238,17 @@ Status NewChunkedFile(const std::string& path, uint64_t chunk,
   return Status::OK();
 }
 
+Status AllocateFirstRecord(const std::string& path, uint64_t bytes) {
+  const uint64_t used = bytes + bytes / 1024 + 2 * kBlock;  // With the headers and the last block.
+  const uint64_t size = used <= kWalChunk ? kWalChunk : used + std::min(used, kMaxGrowth);
+  const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  if (!fd.valid() || fallocate(fd.get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)) == 0) {
+    return Status::OK();
+  }
+  // The write itself reports every other error.
+  return errno == ENOSPC || errno == EDQUOT ? Status::NoSpace(path, strerror(errno)) : Status::OK();
+}
+
 std::string EncodeSeal(uint64_t synced) {
   std::string out = absl::StrCat(kSealMark, synced, " ");
   return absl::StrCat(out, absl::Hex(Crc32c(out), absl::kZeroPad8), "\n");

@@ -34,6 +34,10 @@ rocksdb::Status NewChunkedFile(const std::string& path, uint64_t chunk,
 rocksdb::Status MakeChunkedFile(const std::string& path, const std::string& name, uint64_t chunk,
                                 std::unique_ptr<rocksdb::WritableFile>* file);
 
+// Allocates the blocks that the empty write-ahead log at `path` needs for a record of that size,
+// without changing its length. It may be called while the file is open.
+rocksdb::Status AllocateFirstRecord(const std::string& path, uint64_t bytes);
+
 // The last sector of a file whose bytes up to `synced` are on disk, and what one says; none: it is
 // no seal.
 std::string EncodeSeal(uint64_t synced);

@@ -128,6 +128,19 @@ class ThreadedEnv final : public OwnedEnv {
     if (spare_ != nullptr) return rocksdb::Status::OK();
     return Passing(MakeChunkedFile(spare_path_, spare_path_, kWalChunk, &spare_));
   }
+  rocksdb::Status WriteToLog(uint64_t bytes, absl::FunctionRef<rocksdb::Status()> write) override {
+    std::string empty;
+    {
+      MutexLock lock(&logs_mutex_);
+      empty = empty_log_;
+    }
+    if (empty.empty()) return write();
+    rocksdb::Status status = AllocateFirstRecord(empty, bytes);
+    if (status.ok()) status = write();
+    MutexLock lock(&logs_mutex_);
+    if (status.ok() && empty_log_ == empty) empty_log_.clear();
+    return status;
+  }
   rocksdb::Status LockFile(const std::string& path, rocksdb::FileLock** lock) override {
     if (lock_ == nullptr || path != lock_path_) return target()->LockFile(path, lock);
     *lock = lock_;
@@ -162,6 +175,7 @@ class ThreadedEnv final : public OwnedEnv {
       const rocksdb::Status made = NewChunkedFile(path, chunk, file);
       if (!made.ok()) return Passing(made);
     }
+    if (log) empty_log_ = path;
     const rocksdb::Status open = OpenList(path);
     if (!open.ok()) return open;
     return FromStatus(log ? logs_->Add(number) : logs_->NoteManifest(number));
@@ -195,6 +209,8 @@ class ThreadedEnv final : public OwnedEnv {
   Mutex logs_mutex_;
   std::unique_ptr<WalList> logs_ ABSL_GUARDED_BY(logs_mutex_);
   std::unique_ptr<rocksdb::WritableFile> spare_ ABSL_GUARDED_BY(logs_mutex_);
+  // The path of the newest write-ahead log, until a write to it has succeeded.
+  std::string empty_log_ ABSL_GUARDED_BY(logs_mutex_);
   mutable Mutex mutex_;
   std::deque<Job> jobs_ ABSL_GUARDED_BY(mutex_);
   uint64_t next_ ABSL_GUARDED_BY(mutex_) = 0;

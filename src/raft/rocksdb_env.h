@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "rocksdb/env.h"
 
 namespace skiff::raft {
@@ -24,6 +25,11 @@ class OwnedEnv : public rocksdb::EnvWrapper {
   // Before each write: makes sure that RocksDB finds a file when it begins another write-ahead log.
   // If it does not, there is no way on but to open the database anew.
   virtual rocksdb::Status PrepareLog() = 0;
+  // Runs `write`, which appends a record of `bytes` to the write-ahead log. The first record of a
+  // log is refused beforehand if the disk has no space for it: when the memtables are empty,
+  // RocksDB 7.8 resumes with the log that failed, and aborts at the next write (its issue 12998).
+  virtual rocksdb::Status WriteToLog(uint64_t bytes,
+                                     absl::FunctionRef<rocksdb::Status()> write) = 0;
 };
 std::unique_ptr<OwnedEnv> NewOwnedEnv();
 

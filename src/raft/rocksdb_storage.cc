@@ -721,7 +721,7 @@ rocksdb::Status RocksdbStorage::SyncedWrite(rocksdb::WriteBatch* batch) {
   batch->PutLogData("\x01");
   rocksdb::WriteOptions options;
   options.sync = true;
-  return db_->Write(options, batch);
+  return env_->WriteToLog(batch->GetDataSize(), [&] { return db_->Write(options, batch); });
 }
 
 absl::Status RocksdbStorage::Error(const rocksdb::Status& status) const {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <catch2/catch.hpp>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -115,6 +116,36 @@ int LongWriteOnFullDisk(const std::string& dir) {
   const auto loaded = (*storage)->Load();
   OR_LINE(loaded.ok() && loaded->log.size() == 1);
   std::filesystem::remove_all(data);
+  return 0;
+}
+
+// Mounts a tmpfs of that size at `dir`, or resizes the one that is there.
+bool SetDiskSize(const std::string& dir, int kib) {
+  const std::string size = absl::StrCat("size=", kib, "k");
+  return mount("tmpfs", dir.c_str(), "tmpfs", MS_REMOUNT, size.c_str()) == 0 ||
+         mount("tmpfs", dir.c_str(), "tmpfs", 0, size.c_str()) == 0;
+}
+
+// The first write to a write-ahead log fails: on the smaller disks that of a new database, and on
+// the larger ones the repetition of a long write.
+int FailFirstWriteOfLog(const std::string& dir, int kib) {
+  OR_LINE(unshare(CLONE_NEWNS) == 0);
+  OR_LINE(mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0);
+  OR_LINE(SetDiskSize(dir, kib));
+  const DiskWrite write = Append({Data(1, 1, std::string(16 << 20, 'x'))});
+  auto storage = RocksdbStorage::Open(dir + "/data");
+  OR_LINE(storage.ok() || absl::IsResourceExhausted(storage.status()));
+  for (int i = 0; storage.ok() && i < 3; ++i) {
+    OR_LINE(absl::IsResourceExhausted((*storage)->Write(write)));
+  }
+  OR_LINE(SetDiskSize(dir, 128 << 10));
+  if (!storage.ok()) storage = RocksdbStorage::Open(dir + "/data");
+  OR_LINE(storage.ok() && (*storage)->Write(write).ok());
+  storage->reset();
+  storage = RocksdbStorage::Open(dir + "/data");
+  OR_LINE(storage.ok());
+  const auto loaded = (*storage)->Load();
+  OR_LINE(loaded.ok() && loaded->log.size() == 1);
   return 0;
 }
 
@@ -559,6 +590,22 @@ TEST_CASE("AFullDiskRefusesWritesUntilThereIsSpace") {
   REQUIRE(waitpid(child, &status, 0) == child);
   CHECK(WIFEXITED(status));
   CHECK(WEXITSTATUS(status) == 0);
+}
+
+TEST_CASE("AFailedFirstWriteOfALogCanBeRepeated") {
+  if (!support::RootOrSkip()) return;
+  TempDir dir;
+  const int kib = GENERATE(128, 512, 1024, 1280, 2240, 4096, 6144, 8192, 12288, 16384);
+  CAPTURE(kib);
+  const pid_t child = fork();
+  REQUIRE(child >= 0);
+  if (child == 0) {
+    signal(SIGABRT, SIG_DFL);  // Catch2's handler would report from the child.
+    _exit(FailFirstWriteOfLog(dir.path(), kib));
+  }
+  int status = 0;
+  REQUIRE(waitpid(child, &status, 0) == child);
+  CHECK(status == 0);
 }
 
 TEST_CASE("NoThreadOutlivesADisk") {
