@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/sync_directory.h"
 #include "base/unique_fd.h"
+#include "base/write_fully.h"
 
 namespace skiff {
 
@@ -23,8 +24,7 @@ namespace skiff {
 inline absl::Status ReplacePrivateFile(const std::string& path, absl::string_view bytes) {
   const std::string fresh = path + ".new";
   const UniqueFd fd(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!fd.valid() || fchmod(fd.get(), 0600) != 0 ||
-      write(fd.get(), bytes.data(), bytes.size()) != static_cast<ssize_t>(bytes.size()) ||
+  if (!fd.valid() || fchmod(fd.get(), 0600) != 0 || !WriteFully(fd.get(), bytes) ||
       fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0) {
     return ErrnoStatus(errno, path);
   }

@@ -17,6 +17,7 @@
 #include "api/json_value.h"
 #include "base/read_file.h"
 #include "base/status.h"
+#include "base/write_fully.h"
 
 namespace skiff::cli {
 namespace {
@@ -130,8 +131,7 @@ absl::Status RunningClusterRecord::Publish(const RunningCluster& cluster) {
   path_ = temporary;
   struct flock lock = WholeFileLock();
   const std::string published = temporary + kRecordSuffix;
-  if (fcntl(lock_.get(), F_SETLK, &lock) != 0 ||
-      write(lock_.get(), text.data(), text.size()) != std::ssize(text) ||
+  if (fcntl(lock_.get(), F_SETLK, &lock) != 0 || !WriteFully(lock_.get(), text) ||
       rename(temporary.c_str(), published.c_str()) != 0) {
     return ErrnoStatus(errno, temporary);
   }

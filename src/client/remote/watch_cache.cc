@@ -15,6 +15,7 @@
 #include "base/fnv1a.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/write_fully.h"
 #include "client/informer.h"
 #include "client/remote/wire_format.h"
 
@@ -29,9 +30,7 @@ absl::Status WriteCacheFile(const std::string& dir, const std::string& name,
                             absl::string_view bytes) {
   const std::string scratch = absl::StrCat(dir, "/", kScratchFile);
   const UniqueFd fd(open(scratch.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  errno = fd.valid() ? ENOSPC : errno;  // A short write sets none.
-  if (!fd.valid() ||
-      write(fd.get(), bytes.data(), bytes.size()) != static_cast<ssize_t>(bytes.size()) ||
+  if (!fd.valid() || !WriteFully(fd.get(), bytes) ||
       rename(scratch.c_str(), absl::StrCat(dir, "/", name).c_str()) != 0) {
     return ErrnoStatus(errno, scratch);
   }

@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/write_fully.h"
 
 namespace skiff::runtime {
 namespace {
@@ -106,12 +107,7 @@ ByteSource ReadFrom(int fd) {
 }
 
 absl::Status WriteAllTo(int fd, absl::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t n = TEMP_FAILURE_RETRY(write(fd, bytes.data(), bytes.size()));
-    if (n < 0) return ErrnoStatus(errno, "write");
-    bytes.remove_prefix(static_cast<size_t>(n));
-  }
-  return absl::OkStatus();
+  return WriteFully(fd, bytes) ? absl::OkStatus() : ErrnoStatus(errno, "write");
 }
 
 absl::Status Decompress(const ByteSource& source, ByteSink sink) {

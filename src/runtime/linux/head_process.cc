@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/socket_pair.h"
 #include "base/status.h"
+#include "base/write_fully.h"
 
 extern "C" const char skiff_head_begin[];
 extern "C" const char skiff_head_end[];
@@ -60,8 +61,7 @@ absl::StatusOr<UniqueFd> LoadHead() {
   const UniqueFd writable(memfd_create("skiff-head", MFD_CLOEXEC | MFD_ALLOW_SEALING));
   if (!writable.valid()) return ErrnoStatus(errno, "memfd_create");
   const size_t size = static_cast<size_t>(skiff_head_end - skiff_head_begin);
-  if (write(writable.get(), skiff_head_begin, size) != static_cast<ssize_t>(size) ||
-      fchmod(writable.get(), 0755) != 0) {
+  if (!WriteFully(writable.get(), {skiff_head_begin, size}) || fchmod(writable.get(), 0755) != 0) {
     return ErrnoStatus(errno, "write the head");
   }
   // A container's root may find it at /proc/PID/exe and open it for writing (CVE-2019-5736).

@@ -21,6 +21,7 @@
 #include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
+#include "base/write_fully.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_runtime.h"
 #include "runtime/linux/session_launch.h"
@@ -258,7 +259,7 @@ absl::StatusOr<SandboxRuntime::Entered> SandboxRuntime::Enter(
       const std::string script,
       EnterScript(pod_uid, absl::StrCat(container, ".", target->attempt), process, command, tty));
   const UniqueFd file(memfd_create("enter", MFD_CLOEXEC));
-  if (write(file.get(), script.data(), script.size()) != static_cast<ssize_t>(script.size())) {
+  if (!WriteFully(file.get(), script)) {
     return ErrnoStatus(errno, "memfd");
   }
   Entered entered;
