@@ -31,6 +31,14 @@ void AwaitNewRecord(const RunningCluster& before) {
   }
 }
 
+absl::Status WriteRotatedKubeconfig(const std::string& data_dir, const std::string& path) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string kubeconfig, cluster::RotatedKubeconfig(data_dir));
+  if (kubeconfig.empty()) return absl::OkStatus();
+  SKIFF_RETURN_IF_ERROR(MergeIntoKubeconfig(path, kubeconfig));
+  std::cout << "wrote a valid administrator's certificate to " << path << "\n";
+  return absl::OkStatus();
+}
+
 absl::Status RunRotation(const RotationFlags& flags) {
   SKIFF_ASSIGN_OR_RETURN(const std::string data_dir, FindRunningDataDir(flags.data_dir));
   const std::optional<RunningCluster> running = RunningClusterIn(data_dir);
@@ -38,17 +46,16 @@ absl::Status RunRotation(const RotationFlags& flags) {
                            : running                 ? running->kubeconfig_path
                                                      : DefaultKubeconfigPath();
   SKIFF_RETURN_IF_ERROR(CheckKubeconfigFile(path));
-  const absl::StatusOr<std::string> kubeconfig = cluster::RotateClientCa(data_dir);
-  if (!kubeconfig.ok()) return Annotate(kubeconfig.status(), "cannot rotate the client CA");
-  if (running) AwaitNewRecord(*running);
-  const absl::Status written = MergeIntoKubeconfig(path, *kubeconfig, /*keep_if_full=*/false);
-  if (!written.ok()) {
-    return Annotate(written,
-                    "the client CA is rotated, but run the command again for a kubeconfig");
+  const absl::Status rotated = cluster::RotateClientCa(data_dir);
+  if (rotated.ok()) {
+    std::cout << "rotated the client CA: earlier user certificates are no longer valid\n";
+    if (running) AwaitNewRecord(*running);
   }
-  std::cout << "rotated the client CA: earlier user certificates are no longer valid\n"
-            << "wrote the new administrator's certificate to " << path << "\n";
-  return absl::OkStatus();
+  // Also after a failure, because this rotation or an earlier one may have changed the server's CA.
+  const absl::Status written = WriteRotatedKubeconfig(data_dir, path);
+  if (!rotated.ok()) return Annotate(rotated, "cannot rotate the client CA");
+  if (written.ok()) return written;
+  return Annotate(written, "the client CA is rotated, but run the command again for a kubeconfig");
 }
 
 }  // namespace

@@ -140,20 +140,28 @@ class Opening {
   }
 
  private:
-  // Does nothing unless the kubeconfig has changed.
+  // Writes the kubeconfig and the record if they have changed, or a full disk has prevented it.
   absl::Status PublishKubeconfig(const Cluster& cluster) {
     const std::string text = cluster.kubeconfig();
-    if (std::exchange(published_, text) == text) return absl::OkStatus();
-    absl::Status merged = MergeIntoKubeconfig(kubeconfig_, text);
-    record_.emplace();
-    // A service without a home directory runs all the same.
-    const absl::Status recorded =
-        record_->Publish({cluster.url(), cluster.data_dir(), kubeconfig_, text});
-    if (merged.ok() && !recorded.ok()) {
-      std::cerr << "Warning: other commands need --kubeconfig and --data-dir to find this cluster: "
-                << recorded.message() << std::endl;
+    const bool changed = std::exchange(published_, text) != text;
+    if (changed || absl::IsResourceExhausted(merged_))
+      merged_ = MergeIntoKubeconfig(kubeconfig_, text);
+    if (changed || absl::IsResourceExhausted(recorded_)) {
+      recorded_ = record_.emplace().Publish({cluster.url(), cluster.data_dir(), kubeconfig_, text});
     }
-    return merged;
+    if (!changed) return absl::OkStatus();
+    // The cluster must start on a full disk, and a service runs without a home directory.
+    if (absl::IsResourceExhausted(merged_) && access(kubeconfig_.c_str(), F_OK) == 0) {
+      std::cerr << "Warning: " << merged_.message() << "; it is left as it was until there is space"
+                << std::endl;
+    } else if (!merged_.ok()) {
+      return merged_;
+    }
+    if (!recorded_.ok()) {
+      std::cerr << "Warning: other commands need --kubeconfig and --data-dir to find this cluster: "
+                << recorded_.message() << std::endl;
+    }
+    return absl::OkStatus();
   }
 
   absl::Status Open() {
@@ -209,6 +217,8 @@ class Opening {
   const ServiceNotifier notifier_;
   std::optional<RunningClusterRecord> record_;
   std::string published_;
+  absl::Status merged_;
+  absl::Status recorded_;
   Mutex mutex_;
   CondVar changed_;
   bool done_ ABSL_GUARDED_BY(mutex_) = false;

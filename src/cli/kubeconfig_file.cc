@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
-#include <iostream>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
@@ -165,15 +164,9 @@ absl::Status CheckKubeconfigFile(const std::string& path) {
   return IsStreamPath(path) ? absl::OkStatus() : ReadConfigFile(path).status();
 }
 
-absl::Status MergeIntoKubeconfig(const std::string& path, const std::string& kubeconfig,
-                                 bool keep_if_full) {
-  if (IsStreamPath(path)) return WriteInPlace(path, kubeconfig);
-  absl::Status merged = MergeIntoRegularFile(path, kubeconfig);
-  if (!keep_if_full || !absl::IsResourceExhausted(merged) || access(path.c_str(), F_OK) != 0)
-    return merged;
-  // The cluster must start on a full disk, and the credentials of its last start remain valid.
-  std::cerr << "Warning: " << merged.message() << "; it is left as it was" << std::endl;
-  return absl::OkStatus();
+absl::Status MergeIntoKubeconfig(const std::string& path, const std::string& kubeconfig) {
+  return IsStreamPath(path) ? WriteInPlace(path, kubeconfig)
+                            : MergeIntoRegularFile(path, kubeconfig);
 }
 
 }  // namespace skiff::cli

@@ -15,8 +15,7 @@ absl::Status CheckKubeconfigFile(const std::string& path);
 // Adds the clusters, users and contexts of `kubeconfig` to the file in place of those with the same
 // names, and takes over its current-context. Everything else but comments stays. The file is made
 // if it is missing, is replaced atomically under kubectl's lock file, and gets mode 0600.
-// With `keep_if_full`, a full disk gives a warning and leaves an existing file as it was.
-absl::Status MergeIntoKubeconfig(const std::string& path, const std::string& kubeconfig,
-                                 bool keep_if_full = true);
+// kResourceExhausted: the disk is full, and the file is as it was.
+absl::Status MergeIntoKubeconfig(const std::string& path, const std::string& kubeconfig);
 
 }  // namespace skiff::cli

@@ -4,14 +4,19 @@ import base64
 import contextlib
 import http.client
 import os
+import pathlib
 import signal
 import subprocess
+import sys
 import unittest
 import uuid
 
 import yaml
 from support import PATIENCE, SKIFF, eventually, hosts, temporary_directory
 from support.machines import PODS, Api, Server, pod, simulated_worker
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "etcd"))
+from etcd_members import Etcd
 
 MAPS = "/api/v1/namespaces/kube-system/configmaps"
 RECORD = f"{MAPS}/skiff-client-ca"
@@ -44,8 +49,15 @@ class RotationTest(unittest.TestCase):
         return subprocess.run([SKIFF, *words], env=dict(os.environ, HOME=str(self.directory)),
                               capture_output=True, text=True, check=False, timeout=PATIENCE)
 
+    def try_rotation(self, server, *flags):
+        return self.skiff("certificate", "rotate-client-ca", "--data-dir", server.data, *flags)
+
+    def nodes_with(self, kubeconfig):
+        """The exit code of `skiff get nodes`."""
+        return self.skiff("get", "nodes", "--kubeconfig", kubeconfig).returncode
+
     def rotate(self, server):
-        result = self.skiff("certificate", "rotate-client-ca", "--data-dir", server.data)
+        result = self.try_rotation(server)
         self.assertIn(str(server.kubeconfig), result.stdout, result.stderr)
         admin = self.admin_of(server)
         server.api = Api(server.address, admin)
@@ -75,6 +87,26 @@ class RotationTest(unittest.TestCase):
         response = connection.getresponse()
         self.assertEqual(response.status, 200)
         return response
+
+    def assert_a_paused_server_follows(self, server, paused):
+        """Writes reach `paused` before it has heard of a rotation that has reported success."""
+        connections = [http.client.HTTPSConnection(
+            paused.address, context=Api(paused.address, self.admin_of(server)).tls,
+            timeout=PATIENCE) for _ in range(8)]
+        for connection in connections:
+            self.addCleanup(connection.close)
+            connection.request("GET", PODS)
+            self.assertIn(b"PodList", connection.getresponse().read())
+        paused.process.send_signal(signal.SIGSTOP)
+        self.rotate(server)
+        for connection in connections:
+            connection.request("POST", MAPS, '{"metadata": {"generateName": "late-"}}',
+                               {"Content-Type": "application/json"})
+        paused.process.send_signal(signal.SIGCONT)
+        for connection in connections:
+            with contextlib.suppress(OSError):
+                self.assertIn(connection.getresponse().status, (401, 503))
+        self.assertNotIn("late-", str(server.api.get(MAPS)))
 
     def test_users_lose_access_while_workers_and_tokens_keep_it(self):
         server = self.server().start()
@@ -159,8 +191,7 @@ class RotationTest(unittest.TestCase):
                              [401, 401, 200])
             eventually(lambda: server.api.ask("GET", RECORD)[1].get("data"), record)
         server.stop()
-        stopped = self.skiff("certificate", "rotate-client-ca", "--data-dir", server.data)
-        self.assertIn("cannot reach the server", stopped.stderr)
+        self.assertIn("cannot reach the server", self.try_rotation(server).stderr)
 
     def test_all_members_follow_even_one_that_was_down(self):
         a, b, c = (self.server(name) for name in "abc")
@@ -169,12 +200,66 @@ class RotationTest(unittest.TestCase):
         a.add_member(c)
         old = [self.admin_of(member) for member in (a, b, c)]
         c.stop(signal.SIGKILL)
-        new = self.rotate(b)
+        self.rotate(b)
         c.start()
+        self.assert_a_paused_server_follows(b, c)
+        new = self.admin_of(b)
         for member in (a, b, c):
             eventually(lambda one=member: {status(one.address, pem) for pem in old}, {401})
             self.assertEqual(status(member.address, new), 200)
             eventually(lambda one=member: status(one.address, self.admin_of(one)), 200)
+        a.stop(signal.SIGKILL)
+        b.stop(signal.SIGKILL)
+        for _ in range(2):  # The second request comes after the lease has ended.
+            self.assertEqual(status(c.address, new, f"{PODS}?timeout=600ms"), 504)
+        self.assertEqual(status(c.address, new, f"{PODS}?resourceVersion=0"), 200)
+
+    def test_servers_on_etcd(self):
+        etcd = Etcd(self.directory, self.addCleanup, flags=["--quota-backend-bytes=4000000"])
+        a, b = (etcd.server(name, self.addCleanup).start() for name in "ab")
+        old = self.admin_of(a)
+        self.assert_a_paused_server_follows(a, b)
+        b.stop(signal.SIGKILL)
+        lost = self.admin_of(a)
+        new = self.rotate(a)
+        for server in (b.start(), etcd.server("c", self.addCleanup).start()):
+            self.assertEqual([status(server.address, pem) for pem in (old, lost, new)],
+                             [401, 401, 200])
+            server.skiff("token", "list")
+        # A full etcd leaves the rotation on one server, so the command fails.
+        eventually(lambda: a.api.ask("POST", MAPS, {
+            "metadata": {"generateName": "x"}, "data": {"a": "x" * 900_000}})[0], 429)
+        copy = self.directory / "copy"
+        result = self.try_rotation(a, "--kubeconfig", copy)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("other servers accept the old certificates", result.stderr)
+        self.assertEqual(self.nodes_with(copy), 0)
+
+    def test_a_full_disk_locks_nobody_out(self):
+        disk = self.directory / "disk"
+        disk.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=300", "disk", disk], check=True)
+        self.addCleanup(subprocess.run, ["umount", "-l", disk], check=True)
+        a, b = self.server().start(), Server(disk, "b", self.addCleanup, "--runtime", "fake")
+        a.add_member(b)
+        old = self.admin_of(b)
+        with contextlib.suppress(OSError):
+            for number in range(300):
+                (disk / str(number)).touch()
+        copy = self.directory / "copy"
+        refused = self.try_rotation(b, "--kubeconfig", copy)
+        self.assertRegex(refused.stderr, "nothing was changed.*No space left")
+        self.assertEqual((refused.returncode, status(b.address, old)), (1, 200))
+
+        self.rotate(a)
+        self.assertEqual(status(b.address, old), 401)
+        eventually(lambda: "cannot write kubeconfig" in b.log())
+        self.assertEqual(self.try_rotation(b, "--kubeconfig", copy).returncode, 1)
+        self.assertEqual(self.nodes_with(copy), 0)
+        for path in disk.glob("[0-9]*"):
+            path.unlink()
+        eventually(lambda: self.nodes_with(b.kubeconfig), 0)
+        eventually(lambda: len(list(disk.glob(".kube/skiff.d/*"))), 1)
 
 
 if __name__ == "__main__":

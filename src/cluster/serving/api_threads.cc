@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "api/errors.h"
+#include "apiserver/audit/audited_exchange.h"
 #include "apiserver/auth/oidc_authenticator.h"
 #include "apiserver/http/answer.h"
+#include "apiserver/http/options.h"
 #include "base/notification.h"
 #include "base/run_on_loop.h"
 #include "cluster/membership/member_group.h"
@@ -17,6 +19,41 @@ namespace {
 
 // Beyond them the store, which has one thread, is what a write waits for.
 constexpr unsigned int kMostThreads = 4;
+
+// Other requests are served without a quorum too, so they must not wait for the client CA's lease.
+bool UsesCertificateAndQuorum(const http::Exchange& exchange) {
+  const http::Request& request = exchange.request();
+  const apiserver::http::RequestInfo info = apiserver::http::InfoOf(request);
+  const bool stale_read = apiserver::http::IsRead(request) && info.subresource.empty() &&
+                          request.Query("resourceVersion") == "0";
+  return info.is_resource && !stale_read && !exchange.tls()->peer_certificate().empty();
+}
+
+// Calls `serve` unless the renewal fails, or takes longer than the request's timeout.
+void ServeWithNewLease(std::shared_ptr<http::Exchange> exchange, ClientCaRotation* rotation,
+                       const apiserver::http::Access& access, Executor* loop, http::Handler serve) {
+  const absl::Duration timeout =
+      apiserver::http::ReadTimeout(exchange->request()).value_or(absl::ZeroDuration());
+  const auto finish =
+      [waiting = std::make_shared<std::shared_ptr<http::Exchange>>(std::move(exchange)),
+       log = access.audit_log, serve = std::move(serve)](const absl::Status& status) {
+        const std::shared_ptr<http::Exchange> held = std::exchange(*waiting, nullptr);
+        if (held == nullptr) return;
+        if (status.ok()) return serve(held);
+        const auto info = apiserver::http::InfoOf(held->request());
+        apiserver::http::SendError(*apiserver::http::Audited(held, info, {}, log), status);
+      };
+  Executor::TimerId timer = 0;
+  if (timeout > absl::ZeroDuration()) {
+    timer = loop->PostAfter(timeout, [finish] {
+      finish(api::ServerTimeout("request did not complete within requested timeout"));
+    });
+  }
+  rotation->RenewLease(loop, [loop, timer, finish](const absl::Status& status) {
+    loop->Cancel(timer);
+    finish(status);
+  });
+}
 
 }  // namespace
 
@@ -44,10 +81,17 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
               exchange->request().path.starts_with(client::kWorkerRoutes)) {
             return ServeWorkerRoute(exchange, thread.loop.get());
           }
-          if (thread.handlers.empty()) {
-            return apiserver::http::SendError(*exchange, UnreachableMembers());
+          const auto serve = [&thread](std::shared_ptr<apiserver::http::Exchange> ready) {
+            if (thread.handlers.empty()) {
+              return apiserver::http::SendError(*ready, UnreachableMembers());
+            }
+            thread.handlers.begin()->second->Handle(std::move(ready));
+          };
+          if (rotation_ == nullptr || rotation_->HasLease() ||
+              !UsesCertificateAndQuorum(*exchange)) {
+            return serve(std::move(exchange));
           }
-          thread.handlers.begin()->second->Handle(std::move(exchange));
+          ServeWithNewLease(std::move(exchange), rotation_, *access_, thread.loop.get(), serve);
         },
         tls);
   }

@@ -21,6 +21,7 @@ constexpr char kClientCaNamespace[] = "kube-system";
 constexpr char kClientCaMap[] = "skiff-client-ca";
 constexpr char kClientCaField[] = "generation";
 constexpr absl::Duration kClientCaRetry = absl::Seconds(5);
+constexpr absl::Duration kClientCaLease = absl::Milliseconds(500);
 
 std::string ClientCaKey() {
   return store::Key(api::ResourceOf<corev1::ConfigMap>(), kClientCaNamespace, kClientCaMap);
@@ -42,6 +43,28 @@ std::string CertificateUserJson(const client::UserPtr& user) {
     groups.items().push_back(api::JsonValue::String(group));
   }
   return out.ToString();
+}
+
+struct ServedClientCa {
+  TlsIdentity root;
+  uint64_t generation = 0;
+  std::string url;
+};
+
+absl::StatusOr<ServedClientCa> AskForClientCa(const std::string& data_dir) {
+  ServedClientCa out;
+  SKIFF_ASSIGN_OR_RETURN(out.root, StoredApiAuthority(data_dir));
+  const absl::StatusOr<std::string> text =
+      CallServerOf(data_dir, {.ca_pem = out.root.certificate_pem}, "GET", kClientCaRoute, "");
+  if (absl::IsUnavailable(text.status())) return text.status();
+  const api::JsonValue state = api::JsonValue::Parse(text.value_or("")).value_or(api::JsonValue());
+  if (!absl::SimpleAtoi(state.TextOf("generation"), &out.generation)) {
+    return absl::FailedPreconditionError(
+        "the server does not support it: it is an older version, or has the test API or a "
+        "virtual clock");
+  }
+  out.url = state.TextOf("url");
+  return out;
 }
 
 }  // namespace
@@ -74,11 +97,33 @@ void ClientCaRotation::Stop() {
 bool ClientCaRotation::Handle(const std::shared_ptr<http::Exchange>& exchange, Executor* loop) {
   const std::string& path = exchange->request().path;
   if (path != kClientCaRoute && path != kClientCertificateRoute) return false;
-  options_.plane->server().Fresh(loop, [this, exchange, loop](const absl::Status& fresh) {
+  // Without a quorum too, so that an administrator can always get a certificate for this server.
+  if (path == kClientCaRoute && exchange->request().method == "GET") {
+    apiserver::http::SendJson(*exchange, 200,
+                              absl::StrCat(R"({"generation":)", options_.ca->current()->number,
+                                           R"(,"url":)", api::JsonString(options_.url), "}"));
+    return true;
+  }
+  RenewLease(loop, [this, exchange, loop](const absl::Status& fresh) {
     if (!fresh.ok()) return apiserver::http::SendError(*exchange, fresh);
     Answer(exchange, loop);
   });
   return true;
+}
+
+bool ClientCaRotation::HasLease() const {
+  return options_.plane->store().alone() ||
+         options_.loop->clock().SinceBoot() < absl::Nanoseconds(lease_end_.load());
+}
+
+void ClientCaRotation::RenewLease(Executor* loop, Done done) {
+  const absl::Duration end = options_.loop->clock().SinceBoot() + kClientCaLease;
+  apiserver::Server& server = options_.plane->server();
+  server.Fresh(loop, [this, &server, end, done = std::move(done)](absl::Status status) mutable {
+    if (status.ok()) status = AdoptStoredClientCa(*server.snapshot(), options_.ca.get());
+    if (status.ok()) lease_end_ = absl::ToInt64Nanoseconds(end);
+    std::move(done)(std::move(status));
+  });
 }
 
 void ClientCaRotation::Answer(const std::shared_ptr<http::Exchange>& exchange, Executor* loop) {
@@ -93,20 +138,16 @@ void ClientCaRotation::Answer(const std::shared_ptr<http::Exchange>& exchange, E
     }
     return apiserver::http::SendJson(*exchange, 200, CertificateUserJson(ca.UserOf(request.body)));
   }
-  if (request.method == "GET") {
-    return apiserver::http::SendJson(*exchange, 200,
-                                     absl::StrCat(R"({"generation":)", ca.current()->number, "}"));
-  }
   if (request.method != "POST" || ca.NumberOf(request.body) == 0) {
     return apiserver::http::SendError(
         *exchange, api::Unauthorized("a rotation needs the CA key in a server's data directory"));
   }
   options_.loop->Post([this, held = exchange, loop, record = request.body]() mutable {
     Rotate(record, [this, held = std::move(held), loop](absl::Status status) mutable {
-      loop->Post([this, held = std::move(held), status = std::move(status)] {
+      loop->Post([this, held = std::move(held), loop, status = std::move(status)] {
         if (!status.ok()) return apiserver::http::SendError(*held, status);
-        apiserver::http::SendJson(*held, 200,
-                                  absl::StrCat(R"({"url":)", api::JsonString(options_.url), "}"));
+        loop->PostAfter(options_.plane->store().alone() ? absl::ZeroDuration() : kClientCaLease,
+                        [held] { apiserver::http::SendJson(*held, 200, "{}"); });
       });
     });
   });
@@ -120,7 +161,8 @@ void ClientCaRotation::Rotate(const std::string& record, Done done) {
     return std::move(done)(absl::AbortedError("another rotation came first; run it again"));
   }
   absl::Status status = ca.Save(record);
-  if (status.ok()) status = ca.Adopt(record).status();
+  if (!status.ok()) return std::move(done)(Annotate(status, "nothing was changed"));
+  status = ca.Adopt(record).status();
   if (!status.ok()) return std::move(done)(status);
   announced_ = ca.current()->number;
   options_.on_change();
@@ -128,7 +170,8 @@ void ClientCaRotation::Rotate(const std::string& record, Done done) {
   Publish([done = std::move(done)](const absl::Status& published) mutable {
     if (published.ok()) return std::move(done)(published);
     std::move(done)(absl::UnavailableError(absl::StrCat(
-        "this server has the new CA, and will keep trying to pass it to the other members: ",
+        "this server has the new CA, but other servers accept the old certificates until it can "
+        "write to the store, which it keeps trying: ",
         published.message())));
   });
 }
@@ -178,31 +221,28 @@ void ClientCaRotation::RetryLater(const absl::Status& why) {
   retry_ = options_.loop->PostAfter(kClientCaRetry, [this] { Sync(); });
 }
 
-absl::StatusOr<std::string> RotateClientCa(const std::string& data_dir) {
-  SKIFF_ASSIGN_OR_RETURN(const TlsIdentity root, StoredApiAuthority(data_dir));
-  SKIFF_ASSIGN_OR_RETURN(const std::shared_ptr<ClientCa> ca, ClientCa::Open(root, data_dir));
-  const auto call = [&](const char* method, std::string body) -> absl::StatusOr<api::JsonValue> {
-    SKIFF_ASSIGN_OR_RETURN(const std::string text,
-                           CallServerOf(data_dir, {.ca_pem = root.certificate_pem}, method,
-                                        kClientCaRoute, std::move(body)));
-    return api::JsonValue::Parse(text);
-  };
-  const absl::StatusOr<api::JsonValue> state = call("GET", "");
-  if (absl::IsUnavailable(state.status())) return state.status();
-  uint64_t number = 0;
-  if (!state.ok() || !absl::SimpleAtoi(state->TextOf("generation"), &number)) {
-    return absl::FailedPreconditionError(
-        "the server does not support it: it is an older version, or has the test API or a "
-        "virtual clock");
-  }
+absl::Status RotateClientCa(const std::string& data_dir) {
+  SKIFF_ASSIGN_OR_RETURN(const ServedClientCa served, AskForClientCa(data_dir));
   // By the clock, so that a cluster that is restored from an old backup repeats no generation.
   const int64_t seconds = std::max<int64_t>(absl::ToUnixSeconds(SystemClock().Now()), 0);
-  SKIFF_ASSIGN_OR_RETURN(const std::string record,
-                         ca->MakeRecord(std::max(number + 1, static_cast<uint64_t>(seconds))));
-  SKIFF_RETURN_IF_ERROR(ca->Adopt(record).status());
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue rotated, call("POST", record));
-  const ApiCertificates certificates{root.certificate_pem, {}, ca->current()->admin};
-  return Kubeconfig(rotated.TextOf("url"), &certificates);
+  const uint64_t next = std::max(served.generation + 1, static_cast<uint64_t>(seconds));
+  SKIFF_ASSIGN_OR_RETURN(const std::string record, ClientCa(served.root, "").MakeRecord(next));
+  absl::Status status = CallServerOf(data_dir, {.ca_pem = served.root.certificate_pem}, "POST",
+                                     kClientCaRoute, record)
+                            .status();
+  if (!absl::IsUnavailable(status)) return status;
+  return absl::UnavailableError(
+      absl::StrCat(status.message(), "; the rotation may be incomplete, so run the command again"));
+}
+
+absl::StatusOr<std::string> RotatedKubeconfig(const std::string& data_dir) {
+  SKIFF_ASSIGN_OR_RETURN(const ServedClientCa served, AskForClientCa(data_dir));
+  if (served.generation == 0) return "";
+  ClientCa ca(served.root, "");
+  SKIFF_ASSIGN_OR_RETURN(const std::string record, ca.MakeRecord(served.generation));
+  SKIFF_RETURN_IF_ERROR(ca.Adopt(record).status());
+  const ApiCertificates certificates{served.root.certificate_pem, {}, ca.current()->admin};
+  return Kubeconfig(served.url, &certificates);
 }
 
 }  // namespace skiff::cluster

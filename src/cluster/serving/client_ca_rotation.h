@@ -1,14 +1,18 @@
 // Rotates the client CA of a running server, and keeps all members at the latest generation through
 // the ConfigMap kube-system/skiff-client-ca.
 //
-//   GET  kClientCaRoute            {"generation": N}
-//   POST kClientCaRoute RECORD     {"url": …}; the record is its own credential
+//   GET  kClientCaRoute            {"generation": N, "url": …}
+//   POST kClientCaRoute RECORD     rotates; the record is its own credential
 //   POST kClientCertificateRoute   a worker asks for the user of a certificate in DER:
 //                                  {"name", "groups"}, {} if it has none, or 404 before a rotation
 //
-// Threads: Handle on any API thread; the others from any thread but `loop`.
+// A member that lags would accept an old certificate, catch up, and then carry out the request. So
+// it needs a lease, which a read barrier gives it. A rotation succeeds when all leases have ended.
+//
+// Threads: Handle and the lease on any API thread; the others from any thread but `loop`.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -38,6 +42,8 @@ absl::Status AdoptStoredClientCa(const store::Snapshot& state, ClientCa* ca);
 
 class ClientCaRotation {
  public:
+  using Done = absl::AnyInvocable<void(absl::Status) &&>;
+
   explicit ClientCaRotation(ClientCaRotationOptions options) : options_(std::move(options)) {}
 
   void Start();
@@ -47,9 +53,12 @@ class ClientCaRotation {
   // Returns false if the path is none of the routes. `loop` is the calling thread's.
   bool Handle(const std::shared_ptr<http::Exchange>& exchange, Executor* loop);
 
- private:
-  using Done = absl::AnyInvocable<void(absl::Status) &&>;
+  // Whether the CA is at least as new as every rotation that has reported success.
+  bool HasLease() const;
+  // Catches up with the store, and calls `done` on `loop`.
+  void RenewLease(Executor* loop, Done done);
 
+ private:
   void Answer(const std::shared_ptr<http::Exchange>& exchange, Executor* loop);
   // These run on the options' loop.
   void Rotate(const std::string& record, Done done);
@@ -62,10 +71,12 @@ class ClientCaRotation {
   uint64_t announced_ = 0;
   Executor::TimerId retry_ = 0;
   bool stopped_ = false;
+  std::atomic<int64_t> lease_end_ = 0;  // Clock::SinceBoot, in nanoseconds.
 };
 
-// The client's side: rotates through the server that runs in `data_dir`, and returns the new
-// administrator's kubeconfig. Blocks.
-absl::StatusOr<std::string> RotateClientCa(const std::string& data_dir);
+// The client's side, which calls the server that runs in `data_dir`. Both block.
+absl::Status RotateClientCa(const std::string& data_dir);
+// An administrator's kubeconfig for the server's current CA; empty before the first rotation.
+absl::StatusOr<std::string> RotatedKubeconfig(const std::string& data_dir);
 
 }  // namespace skiff::cluster

@@ -8,7 +8,9 @@ namespace skiff::cluster {
 
 absl::Status WriteSecretFile(const std::string& path, absl::string_view bytes) {
   std::error_code error;
-  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
+  const std::filesystem::path directory = std::filesystem::path(path).parent_path();
+  if (!directory.empty()) std::filesystem::create_directories(directory, error);
+  if (error) return ErrnoStatus(error.value(), path);
   return ReplacePrivateFile(path, bytes);
 }
 

@@ -31,7 +31,8 @@ constexpr char kTokenRecordLabel[] = "skiff.dev/join-token";
 constexpr char kTokenRecordsPath[] = "/api/v1/namespaces/kube-system/configmaps";
 constexpr char kApiAddressFile[] = "/api-address";
 constexpr char kPendingTokensDir[] = "/join-tokens/";
-constexpr absl::Duration kTokenCallTimeout = absl::Seconds(10);
+// Longer than a server waits for a quorum, so that its error arrives.
+constexpr absl::Duration kTokenCallTimeout = absl::Seconds(15);
 // A record outlasts its token, in case another server's clock is behind.
 constexpr absl::Duration kTokenRecordAfterExpiry = absl::Hours(1);
 
