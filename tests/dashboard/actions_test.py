@@ -101,6 +101,11 @@ class ActionsTest(unittest.TestCase):
         self.browser.press("b" + ENTER)
         self.browser.see("Deleting lab", "#toasts")
 
+    def test_the_yaml_of_objects_without_a_resource_version(self):
+        for name in ("scheduler", "controller-manager"):
+            self.browser.go(f"componentstatuses/-/{name}/yaml")
+            self.browser.see(f"name: {name}", "#yaml")
+
     def test_the_editor_shows_errors_and_conflicts_and_keeps_the_text(self):
         def store(**data):
             self.cluster.apply(manifest("v1", "ConfigMap", "settings", data=data))

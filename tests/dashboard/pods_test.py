@@ -92,6 +92,26 @@ class PodsTest(unittest.TestCase):
         self.browser.see("exit default .* exited with code 3", "#attention")
         self.browser.capture("attention")
 
+    def test_waiting_jobs_workloads_and_claims_name_the_cause(self):
+        def owner(api_version, kind, made, **spec):
+            name = made["metadata"]["name"]
+            return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, "spec": {
+                "template": {"metadata": {"labels": {"app": name}}, "spec": made["spec"]}, **spec}}
+
+        self.apply(
+            owner("batch/v1", "Job", pod("retrying", "exit 5", restartPolicy="Never")),
+            owner("apps/v1", "Deployment", pod("unready", container={"readinessProbe": FAILS}),
+                  selector={"matchLabels": {"app": "unready"}}),
+            {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "stuck"},
+             "spec": {"storageClassName": "absent", "accessModes": ["ReadWriteOnce"],
+                      "resources": {"requests": {"storage": "1Mi"}}}})
+        self.addCleanup(self.home.ok, "delete", "job/retrying", "deployment/unready", "pvc/stuck")
+        for page, cause in (("jobs/default/retrying", "exited with code 5"),
+                            ("deployments/default/unready", "readiness probe fails: no database"),
+                            ("persistentvolumeclaims/default/stuck", "absent.* not found")):
+            self.browser.go(page)
+            self.browser.see(cause, ".notice")
+
     def test_the_banner_explains_states_that_take_long_to_reach(self):
         def ended(code, reason="Error"):
             return {"phase": "Running", "containerStatuses": [{

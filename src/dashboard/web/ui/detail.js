@@ -92,7 +92,8 @@ function yamlLine(line) {
 
 function yamlTab(object) {
   const path = objectPath(object);
-  const yaml = use(`yaml/${object.metadata.uid}`, () => ({ run() {} }));
+  // Some kinds, such as NodeMetrics, have neither a UID nor a resource version.
+  const yaml = use(`yaml${path}/${object.metadata.uid}`, () => ({ version: null, run() {} }));
   if (yaml.version !== object.metadata.resourceVersion && !yaml.loading) {
     Object.assign(yaml, { version: object.metadata.resourceVersion, loading: true });
     readYaml(path)

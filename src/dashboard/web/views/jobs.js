@@ -99,16 +99,20 @@ export function jobsPage() {
   ];
 }
 
+function problemNotice(job) {
+  const { tone } = jobStatus(job);
+  if (tone !== 'bad' && tone !== 'warn') return null;
+  const cause = failingPod(job.metadata.namespace, selectorText(job.spec.selector));
+  if (tone === 'warn') return cause && notice(tone, 'The Job has no ready pod.', cause);
+  return notice(tone, 'The Job failed.', [cause, h('div', conditionOf(job, 'Failed').message)]);
+}
+
 export const jobPage = route =>
   detailPage(route, {
     status: jobStatus,
     actions: jobButtons,
     summary: job => [
-      jobStatus(job).tone === 'bad' &&
-        notice('bad', 'The Job failed.', [
-          failingPod(job.metadata.namespace, selectorText(job.spec.selector)),
-          h('div', conditionOf(job, 'Failed').message),
-        ]),
+      problemNotice(job),
       detailsCard(
         job,
         ['Completions', completions(job)],

@@ -67,11 +67,16 @@ export function podTable({ source, rows = source.items, usage, hide, pageSize })
 
 // The cause of the newest failing pod, for the banner of its controller. Null if no pod fails.
 export function failingPod(namespace, labelSelector) {
-  const failing = watch('pods', namespace, { labelSelector }).items.filter(pod => {
-    const { tone, text } = podSummary(pod);
-    return tone === 'bad' || text === 'Unschedulable';
-  });
-  const [pod] = sortBy(failing, one => -Date.parse(one.metadata.creationTimestamp));
+  const pods = sortBy(
+    watch('pods', namespace, { labelSelector }).items,
+    one => -Date.parse(one.metadata.creationTimestamp),
+  );
+  const fails = one => podSummary(one).tone === 'bad' || podSummary(one).text === 'Unschedulable';
+  // Only a warning tells a failing probe or mount from an ordinary start. Each lookup is a watch.
+  const waiting = pods.findLast(one => podSummary(one).tone === 'warn');
+  const pod =
+    pods.find(fails) ??
+    (waiting && eventsOf(waiting).some(one => one.type === 'Warning') && waiting);
   if (!pod) return null;
   const { name } = pod.metadata;
   return h(

@@ -15,6 +15,7 @@ import { ageColumn, namespaceColumn, sortBy, table } from '../ui/table.js';
 
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
 const FIRST_ROWS = 500;
+const LONG_CELL = 24; // Characters. A column that wraps has a minimum width.
 const limits = new Map(); // How many rows the user has asked for, by resource.
 
 const listHref = key => `#/resources/${encodeURIComponent(key)}`;
@@ -56,14 +57,14 @@ const cellText = value =>
   typeof value === 'object' && value ? JSON.stringify(value) : String(value ?? '');
 
 // The server's columns, except for those that the dashboard has for every kind.
-const serverColumns = (definitions = []) =>
+const serverColumns = (definitions = [], rows = []) =>
   definitions.flatMap(({ name, type, priority }, index) => {
     if (priority > 0 || ['name', 'age', 'created at'].includes(name.toLowerCase())) return [];
     const numeric = ['integer', 'number'].includes(type);
     const cell = row => cellText(row.cells[index]);
     return {
       title: name,
-      class: numeric ? 'number' : 'wrap',
+      class: numeric ? 'number' : rows.some(row => cell(row).length > LONG_CELL) ? 'wrap' : '',
       cell,
       sort: numeric ? row => Number(cell(row)) || 0 : cell,
     };
@@ -106,7 +107,7 @@ function listPage(key, { kind, api, global }) {
             sort: row => row.metadata.name,
           },
           !global && namespaceColumn,
-          ...serverColumns(columnDefinitions),
+          ...serverColumns(columnDefinitions, all),
           ageColumn,
         ],
       }),

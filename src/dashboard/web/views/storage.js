@@ -1,10 +1,11 @@
 // PersistentVolumeClaims.
 import { quantity } from '../lib/format.js';
+import { eventTime } from '../lib/pod_problems.js';
 import { watch } from '../lib/sources.js';
 import { searched } from '../lib/state.js';
-import { conditionsCard, detailPage, detailsCard } from '../ui/detail.js';
-import { badge, card, heading, scopeText } from '../ui/parts.js';
-import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
+import { conditionsCard, detailPage, detailsCard, eventsOf } from '../ui/detail.js';
+import { badge, card, heading, notice, scopeText } from '../ui/parts.js';
+import { ageColumn, nameColumn, namespaceColumn, sortBy, table } from '../ui/table.js';
 import { podTable } from './pods.js';
 
 function claimStatus({ metadata, status: { phase = 'Pending' } }) {
@@ -41,6 +42,12 @@ export const storagePage = () => [
   card('', claimTable()),
 ];
 
+function pendingNotice(claim) {
+  if (claimStatus(claim).text !== 'Pending') return null;
+  const last = sortBy(eventsOf(claim), one => Date.parse(eventTime(one))).at(-1);
+  return last && notice('warn', 'Why this claim is pending', last.message);
+}
+
 export const claimPage = route =>
   detailPage(route, {
     status: claimStatus,
@@ -55,6 +62,7 @@ export const claimPage = route =>
         ),
       );
       return [
+        pendingNotice(claim),
         detailsCard(
           claim,
           ['Size', sizeOf(claim)],
