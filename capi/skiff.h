@@ -186,7 +186,7 @@ SKIFF_API void skiff_options_set_load_balancer_pool(skiff_options* options, cons
 /* Nonzero gives each Ingress host to the first namespace that uses it, and rejects it in all
  * others. The default is 0. */
 SKIFF_API void skiff_options_set_ingress_exclusive_hosts(skiff_options* options, int enabled);
-/* Comma-separated IPv4 addresses and CIDRs of the load balancers whose X-Forwarded-* fields the
+/* Comma-separated IP addresses and CIDRs of the load balancers whose X-Forwarded-* fields the
  * Ingress proxy accepts. The string is copied. NULL or "": none. skiff_cluster_open returns INVALID
  * for a malformed range. */
 SKIFF_API void skiff_options_set_ingress_trusted_proxies(skiff_options* options,

@@ -145,7 +145,7 @@ struct ClusterOptions {
   std::string load_balancer_pool;
   // Gives each Ingress host to the first namespace that uses it, and rejects it in all others.
   bool ingress_exclusive_hosts = false;
-  // Comma-separated IPv4 addresses and CIDRs of the load balancers in front of the Ingress proxy.
+  // Comma-separated IP addresses and CIDRs of the load balancers in front of the Ingress proxy.
   // The proxy accepts X-Forwarded-For, -Host, -Port and -Proto from these, and from nobody else.
   std::string ingress_trusted_proxies;
   // Where the default scheduler puts a pod: "spread" (also if empty), on the emptiest node that

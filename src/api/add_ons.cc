@@ -84,15 +84,15 @@ absl::StatusOr<AddOns> AddOns::Parse(absl::string_view disable, absl::string_vie
 }
 
 absl::Status AddOns::SetIngressTrustedProxies(absl::string_view ranges) {
-  std::vector<Subnet> parsed;
+  std::vector<IpPrefix> parsed;
   for (absl::string_view item : absl::StrSplit(ranges, ',', absl::SkipWhitespace())) {
     item = absl::StripAsciiWhitespace(item);
-    const std::optional<uint32_t> address = ParseIpv4(item);
-    const absl::StatusOr<Subnet> range = address ? Subnet{*address, 32} : Subnet::Parse(item);
+    const std::optional<Ip> address = Ip::Parse(item);
+    const absl::StatusOr<IpPrefix> range = address ? IpPrefix::Of(*address) : IpPrefix::Parse(item);
     if (!range.ok()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("option ingress_trusted_proxies: \"", item,
-                       "\" is not an IPv4 address or a range such as 192.168.1.0/24"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "option ingress_trusted_proxies: \"", item,
+          "\" is not an IP address or a range such as 192.168.1.0/24 or 2001:db8::/64"));
     }
     parsed.push_back(*range);
   }
@@ -113,9 +113,8 @@ std::string AddOns::Encode() const {
   }
   if (ingress_exclusive_hosts) json.Member("ingressHosts") = JsonValue::String("exclusive");
   if (!ingress_trusted_proxies.empty()) {
-    std::vector<std::string> ranges;
-    for (const Subnet& range : ingress_trusted_proxies) ranges.push_back(range.ToString());
-    json.Member("ingressTrustedProxies") = JsonValue::String(absl::StrJoin(ranges, ","));
+    json.Member("ingressTrustedProxies") =
+        JsonValue::String(IpPrefix::FormatList(ingress_trusted_proxies));
   }
   return json.ToString();
 }

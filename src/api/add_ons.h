@@ -16,7 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "base/ipv4.h"
+#include "base/ip_address.h"
 
 namespace skiff::api {
 
@@ -36,14 +36,14 @@ struct AddOns {
   std::set<AddOn> disabled;
   std::optional<AddressPool> load_balancer_pool;
   bool ingress_exclusive_hosts = false;
-  std::vector<Subnet> ingress_trusted_proxies;
+  std::vector<IpPrefix> ingress_trusted_proxies;
 
   bool IsDisabled(AddOn add_on) const { return disabled.contains(add_on); }
 
   // `disable` is a comma-separated list of names; `pool` is a CIDR, "FIRST-LAST" or empty.
   // kInvalidArgument names the malformed option.
   static absl::StatusOr<AddOns> Parse(absl::string_view disable, absl::string_view pool);
-  // `ranges` is a comma-separated list of IPv4 addresses and CIDRs.
+  // `ranges` is a comma-separated list of addresses and CIDRs of either family.
   absl::Status SetIngressTrustedProxies(absl::string_view ranges);
 
   // The published form is JSON, and the empty string for the defaults. Decode skips what it does

@@ -16,7 +16,7 @@ from support.real_cluster import PODS, SERVICES, Cluster, host_on_a_lan
 
 NETWORKING = "/apis/networking.k8s.io/v1/namespaces/default"
 POLICIES, INGRESSES = f"{NETWORKING}/networkpolicies", f"{NETWORKING}/ingresses"
-HOST6, OUTSIDE6 = "2001:db8::1", "2001:db8::2"
+HOST6, OUTSIDE6, BALANCER6 = "2001:db8::1", "2001:db8::2", "2001:db8::b"
 DROPPED_AFTER = 0.25  # Seconds. A slow answer only makes `expect` try again.
 
 
@@ -72,12 +72,15 @@ class Cases:
         cls.host, cls.outside = host_on_a_lan(cls.addClassCleanup)
         cls.host.sh(f"ip address add {HOST6}/64 dev eth0 nodad")
         cls.outside.sh(f"ip address add {OUTSIDE6}/64 dev eth0 nodad")
+        # A deprecated address is the source only of sockets that are bound to it.
+        cls.outside.sh(f"ip address add {BALANCER6}/64 dev eth0 nodad preferred_lft 0")
         cls.host.sh(f"ip -6 route add default via {OUTSIDE6}")
         cls.addClassCleanup(EchoServer(cls.outside, "gateway", address="::").close)
         pods = {4: "10.244.0.0/16", 6: "fd00:10:244::/56"}
         services = {4: "10.96.0.0/16", 6: "fd00:10:96::/112"}
         cls.cluster = Cluster(
             cls.host, cls.addClassCleanup, "--nodes", "2",
+            "--ingress-trusted-proxies", f"192.0.2.9,{BALANCER6},2001:db8:2::/48",
             "--cluster-cidr", ",".join(pods[each] for each in cls.versions),
             "--service-cidr", ",".join(services[each] for each in cls.versions))
         cls.web, cls.near, cls.far = (
@@ -230,13 +233,14 @@ class Cases:
                 "spec": {"rules": [{"host": f"{name}.test", "http": {"paths": [
                     {"path": "/", "pathType": "Prefix", "backend": backend}]}}]}})
 
-        def get(address, name):
+        def get(address, name, source=""):
             connection = http.client.HTTPConnection(address)
             connection.sock = self.outside.socket(family=family_of(address))
             with contextlib.closing(connection), contextlib.suppress(OSError):
+                connection.sock.bind((source, 0))
                 connection.sock.connect((address, 80))
-                connection.request("GET", "/", headers={"Host": f"{name}.test",
-                                                        "X-Forwarded-For": "2001:db8:1::7"})
+                connection.request("GET", "/", headers={
+                    "Host": f"{name}.test", "X-Forwarded-For": "2001:db8:1::7, 2001:db8:2::7"})
                 response = connection.getresponse()
                 return response.read().decode() if response.status == 200 else response.status
             return None
@@ -247,6 +251,8 @@ class Cases:
         eventually(lambda: get("192.0.2.1", "open"), f"{primary} 192.0.2.2")
         self.assertEqual({get(HOST6, "open") for _ in range(4)}, {f"{primary} {OUTSIDE6}"})
         self.assertEqual(get("192.0.2.1", "six"), 403)
+        self.assertEqual(get(HOST6, "closed", BALANCER6), f"{primary} 2001:db8:1::7")
+        self.assertEqual(get(HOST6, "six", BALANCER6), 403)
 
 
 class DualStack(Cases, unittest.TestCase):
