@@ -236,17 +236,11 @@ bool ClusterNetwork::IsIpv6Primary() const {
 
 std::vector<std::string> ClusterNetwork::Families() const { return FamiliesOfRanges(service_cidr); }
 
-std::vector<std::string> ClusterNetwork::PodCidrs() const { return SplitRanges(cluster_cidr); }
-
 std::vector<std::string> ClusterNetwork::ServiceCidrs() const { return SplitRanges(service_cidr); }
 
 std::string ClusterNetwork::PodCidrV4() const { return RangeOfFamily(cluster_cidr, false); }
 
-std::string ClusterNetwork::PodCidrV6() const { return RangeOfFamily(cluster_cidr, true); }
-
 std::string ClusterNetwork::ServiceCidrV4() const { return RangeOfFamily(service_cidr, false); }
-
-std::string ClusterNetwork::ServiceCidrV6() const { return RangeOfFamily(service_cidr, true); }
 
 std::string ClusterNetwork::NodePortRange() const {
   return absl::StrCat(first_node_port, "-", last_node_port);

@@ -47,13 +47,10 @@ struct ClusterNetwork {
   bool IsDualStack() const { return HasIpv4() && HasIpv6(); }
   bool IsIpv6Primary() const;
   std::vector<std::string> Families() const;      // "IPv4" and "IPv6", the primary family first.
-  std::vector<std::string> PodCidrs() const;      // The primary family first. It may be empty.
   std::vector<std::string> ServiceCidrs() const;  // The primary family first.
-  // The range of one family, or the empty string.
+  // The IPv4 range, or the empty string.
   std::string PodCidrV4() const;
-  std::string PodCidrV6() const;
   std::string ServiceCidrV4() const;
-  std::string ServiceCidrV6() const;
 
   std::string NodePortRange() const;  // "30000-32767"
   std::string ApiServiceIp() const;   // The first address of the primary Service range.
