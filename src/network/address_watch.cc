@@ -14,10 +14,11 @@ constexpr absl::Duration kAddressCheckPeriod = absl::Seconds(1);
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<AddressWatch>> AddressWatch::Start(std::function<bool()> check) {
+absl::StatusOr<std::unique_ptr<AddressWatch>> AddressWatch::Start(IpFamily family,
+                                                                  std::function<bool()> check) {
   SKIFF_ASSIGN_OR_RETURN(NetlinkSocket socket, NetlinkSocket::Open(NETLINK_ROUTE));
-  SKIFF_RETURN_IF_ERROR(
-      socket.Subscribe({RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR}, socket.port()));
+  const auto group = family == IpFamily::kIpv4 ? RTNLGRP_IPV4_IFADDR : RTNLGRP_IPV6_IFADDR;
+  SKIFF_RETURN_IF_ERROR(socket.Subscribe({group}, socket.port()));
   std::unique_ptr<AddressWatch> out(new AddressWatch(std::move(check)));
   AddressWatch* const self = out.get();
   RunOnLoop(&self->loop_, [&] {
@@ -47,7 +48,7 @@ void AddressWatch::Schedule() {
 
 bool MachineHasAddress(const Ip& address) {
   if (address.IsLoopback()) return true;
-  const absl::StatusOr<HostNetwork> host = HostNetwork::Read();
+  const absl::StatusOr<HostNetwork> host = HostNetwork::Read(address.is_v6());
   return !host.ok() || host->LinkWith(address).ok();
 }
 

@@ -1,4 +1,4 @@
-// Runs a check whenever the addresses of this machine change.
+// Runs a check whenever this machine's addresses of one family change.
 //
 // Threads: the check runs on the watch's own thread and may block. The destructor waits for it.
 #pragma once
@@ -17,7 +17,8 @@ class AddressWatch {
  public:
   // Calls `check` soon after the start and after each change. While it returns false, it is also
   // called every second. Watches the network namespace of the calling thread.
-  static absl::StatusOr<std::unique_ptr<AddressWatch>> Start(std::function<bool()> check);
+  static absl::StatusOr<std::unique_ptr<AddressWatch>> Start(IpFamily family,
+                                                             std::function<bool()> check);
   ~AddressWatch();
 
  private:

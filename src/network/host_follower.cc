@@ -78,7 +78,8 @@ void HostFollower::Report(const absl::Status& status) {
 }
 
 absl::Status HostFollower::Refresh() {
-  SKIFF_ASSIGN_OR_RETURN(const HostNetwork host, HostNetwork::Read(&node_->host_routing()));
+  const bool ipv6 = node_->LayoutOf(IpFamily::kIpv6) != nullptr;
+  SKIFF_ASSIGN_OR_RETURN(const HostNetwork host, HostNetwork::Read(&node_->host_routing(), ipv6));
   const Ip underlay = node_->layout().underlay;
   outward_links_.clear();
   if (const auto link = host.LinkWith(underlay); link.ok()) outward_links_.push_back(link->name);

@@ -92,10 +92,11 @@ absl::Status TryVxlan(const NetworkNamespace& scratch) {
 
 }  // namespace
 
-absl::StatusOr<HostNetwork> HostNetwork::Read(Rtnetlink* routing) {
+absl::StatusOr<HostNetwork> HostNetwork::Read(Rtnetlink* routing, bool with_ipv6) {
   HostNetwork out;
   SKIFF_ASSIGN_OR_RETURN(out.links_, routing->Links());
   for (const IpFamily family : {IpFamily::kIpv4, IpFamily::kIpv6}) {
+    if (family == IpFamily::kIpv6 && !with_ipv6) break;
     SKIFF_ASSIGN_OR_RETURN(const std::vector<LinkAddress> addresses, routing->Addresses(family));
     SKIFF_ASSIGN_OR_RETURN(const std::vector<Route> routes, routing->Routes(family));
     out.addresses_.insert(out.addresses_.end(), addresses.begin(), addresses.end());
@@ -104,9 +105,9 @@ absl::StatusOr<HostNetwork> HostNetwork::Read(Rtnetlink* routing) {
   return out;
 }
 
-absl::StatusOr<HostNetwork> HostNetwork::Read() {
+absl::StatusOr<HostNetwork> HostNetwork::Read(bool with_ipv6) {
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink routing, Rtnetlink::Open());
-  return Read(&routing);
+  return Read(&routing, with_ipv6);
 }
 
 std::string HostNetwork::NameOf(int link) const {

@@ -14,9 +14,11 @@ namespace skiff::network {
 
 class HostNetwork {
  public:
-  static absl::StatusOr<HostNetwork> Read(Rtnetlink* routing);
+  // Without `with_ipv6`, the host appears to have no IPv6 addresses and routes. That saves listing
+  // a routing table that may be large.
+  static absl::StatusOr<HostNetwork> Read(Rtnetlink* routing, bool with_ipv6 = true);
   // The same for the calling thread's namespace.
-  static absl::StatusOr<HostNetwork> Read();
+  static absl::StatusOr<HostNetwork> Read(bool with_ipv6);
 
   // The link that has that address. kInvalidArgument: none has.
   absl::StatusOr<Link> LinkWith(const Ip& address) const;

@@ -52,7 +52,7 @@ absl::Status RemoveNetworkOf(std::vector<network::NodeLayout> layouts,
 }
 
 absl::Status CheckRangeIsFree(const IpPrefix& range) {
-  SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());
+  SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read(range.base.is_v6()));
   const std::string use = host.ForeignUseOf(range);
   if (use.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(
@@ -105,6 +105,19 @@ void SetHostIps(const std::vector<network::NodeLayout>& layouts, node::NodeOptio
   if (layouts.size() > 1) kubelet->secondary_host_ip = layouts[1].node_address().ToString();
 }
 
+// Without root, a node has the machine's addresses, which pods on the host's network share.
+void SetRootlessHostIps(const api::ClusterNetwork& cluster, node::NodeOptions* kubelet) {
+  const auto host = network::HostNetwork::Read(cluster.HasIpv6());
+  const auto address_of = [&](bool ipv6) -> std::string {
+    const Ip address =
+        host.ok() ? host->MainAddress(ipv6 ? IpFamily::kIpv6 : IpFamily::kIpv4) : Ip();
+    if (!address.IsUnspecified()) return address.ToString();
+    return ipv6 ? "::1" : "127.0.0.1";
+  };
+  kubelet->host_ip = address_of(cluster.IsIpv6Primary());
+  if (cluster.IsDualStack()) kubelet->secondary_host_ip = address_of(!cluster.IsIpv6Primary());
+}
+
 void WarnAboutFirewall(const std::vector<network::NodeLayout>& layouts, const Logger& logger) {
   std::set<std::string> reported;  // A chain of the family inet is found twice.
   for (const network::NodeLayout& layout : layouts) {
@@ -120,12 +133,12 @@ void WarnAboutFirewall(const std::vector<network::NodeLayout>& layouts, const Lo
 Ip UnderlayAddressFor(const std::string& host, const api::ClusterNetwork& cluster) {
   const Ip address = Ip::Parse(host).value_or(Ip());
   if (host.empty() || host == "localhost" || address.IsLoopback()) return {};
-  const auto machine = network::HostNetwork::Read();
+  const auto machine = network::HostNetwork::Read(cluster.HasIpv6());
   if (!machine.ok()) return {};
-  if ((!address.is_v6() || cluster.HasIpv6()) && machine->LinkWith(address).ok()) return address;
+  if (machine->LinkWith(address).ok()) return address;
   const Ip ipv4 = machine->MainAddress();
   const Ip ipv6 = machine->MainAddress(IpFamily::kIpv6);
-  if (!cluster.HasIpv6() || ipv6.IsUnspecified()) return ipv4;
+  if (ipv6.IsUnspecified()) return ipv4;
   // Workers join through an address of the primary family.
   return cluster.IsIpv6Primary() || ipv4.IsUnspecified() ? ipv6 : ipv4;
 }
@@ -135,7 +148,8 @@ std::unique_ptr<network::AddressWatch> WatchServerAddress(const std::string& hos
                                                           Logger logger) {
   const Ip address = UnderlayAddressFor(host, cluster);
   if (address.IsUnspecified()) return nullptr;
-  auto watch = network::AddressWatch::Start([address, logger, had = true]() mutable {
+  auto watch = network::AddressWatch::Start(address.family(), [address, logger,
+                                                               had = true]() mutable {
     const bool has = network::MachineHasAddress(address);
     if (std::exchange(had, has) == has) return true;
     if (has) {
@@ -180,7 +194,7 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
     for (MissingFeature& one : rootless_->MissingFeatures()) {
       kubelet->missing_features.push_back(std::move(one));
     }
-    kubelet->host_ip = RootlessHost::HostAddress();
+    SetRootlessHostIps(options_.network, kubelet);
     if (rootless_->network() == nullptr) return absl::OkStatus();
   }
   SKIFF_ASSIGN_OR_RETURN(const Layouts layouts, Register(index, kubelet));
@@ -233,7 +247,7 @@ absl::Status Machine::DescribeUnderlay(Layouts* layouts, node::NodeOptions* kube
     kubelet->annotations[api::kUnderlayAddressAnnotation] =
         layout.has_underlay() ? layout.underlay.ToString() : "";
     if (layout.has_underlay() && layout.underlay.family() != layout.family()) {
-      SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());
+      SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read(/*with_ipv6=*/true));
       layout.other_address = host.MainAddress(layout.family(), layout.underlay);
     }
     if (!options_.direct_routing) continue;

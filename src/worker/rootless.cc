@@ -4,9 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
-#include "base/ip_address.h"
 #include "base/list_directory.h"
-#include "network/host_inspection.h"
 #include "runtime/linux/records.h"
 #include "runtime/rootless/prerequisites.h"
 
@@ -101,12 +99,6 @@ RootlessHost::RootlessHost(const std::string& data_dir, bool want_network, bool 
   }
   if (created.ok()) (*created)->Remove();
   network_check_ = OnHostNetwork(connected.message(), NetworkCarrierRemedy());
-}
-
-std::string RootlessHost::HostAddress() {
-  const auto host = network::HostNetwork::Read();
-  const Ip address = host.ok() ? host->MainAddress() : Ip();
-  return address.IsUnspecified() ? "127.0.0.1" : address.ToString();
 }
 
 std::vector<MissingFeature> RootlessHost::MissingFeatures() const {

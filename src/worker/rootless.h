@@ -32,9 +32,6 @@ class RootlessHost {
   // Null if pods use the host's network.
   RootlessNetwork* network() const { return network_.get(); }
 
-  // The node's address, which pods on the host's network share.
-  static std::string HostAddress();
-
   // Returns what pods cannot have without root on this host, apart from resource limits.
   std::vector<MissingFeature> MissingFeatures() const;
 

@@ -86,7 +86,7 @@ absl::Status CorrectInheritedPodCidr(const std::string& node_name, const std::st
     if (!legacy_subnet || IpPrefix(*legacy_subnet) == *inherited) return absl::OkStatus();
     return RecreateNode(**stored, legacy_subnet, client, loop);
   }
-  SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());
+  SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read(inherited->base.is_v6()));
   if (!host.HasAddressIn(*inherited)) return absl::OkStatus();
   return RecreateNode(**stored, std::nullopt, client, loop);
 }

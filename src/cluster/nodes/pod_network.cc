@@ -50,7 +50,7 @@ absl::StatusOr<int> PodNetworkOf(const std::string& home, uint64_t seed) {
   const std::string path = home + "/pod-network";
   SKIFF_ASSIGN_OR_RETURN(const std::optional<int> kept, ReadKept(path));
   if (kept) return *kept;
-  SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read());
+  SKIFF_ASSIGN_OR_RETURN(const auto host, network::HostNetwork::Read(/*with_ipv6=*/false));
   // Under a route to all of 10.0.0.0/8, as VPNs add, the second pass takes a range without
   // addresses.
   for (const bool avoid_routes : {true, false}) {

@@ -18,7 +18,8 @@ AddressFollower::AddressFollower(ServerLink* link, LocalNodes* nodes, bool fixed
       candidate_(address_) {}
 
 absl::Status AddressFollower::Start() {
-  SKIFF_ASSIGN_OR_RETURN(watch_, network::AddressWatch::Start([this] { return Check(); }));
+  const IpFamily family = Ip::Parse(address()).value_or(Ip()).family();
+  SKIFF_ASSIGN_OR_RETURN(watch_, network::AddressWatch::Start(family, [this] { return Check(); }));
   return absl::OkStatus();
 }
 
