@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
@@ -62,6 +63,17 @@ std::vector<std::string> CarrierCommand(const std::string& program, int64_t shim
   for (const char* ports : {"-t", "-u", "-T", "-U"}) words.insert(words.end(), {ports, "none"});
   words.push_back(pid);
   return words;
+}
+
+// `proc` is /proc/PID/net/. On a host without IPv4, pasta sets up only IPv6.
+bool CarrierHasDefaultRoute(const std::string& proc) {
+  if (absl::StrContains(runtime::ReadRecord(proc + "route"), "tap0\t00000000")) return true;
+  const std::string routes = runtime::ReadRecord(proc + "ipv6_route");
+  const std::string everywhere = std::string(32, '0') + " 00 ";
+  for (const absl::string_view route : absl::StrSplit(routes, '\n')) {
+    if (absl::StartsWith(route, everywhere) && absl::EndsWith(route, " tap0")) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -169,9 +181,7 @@ absl::Status RootlessNetwork::StartCarrier(const std::string& program, bool ipv6
   for (int waited = 0; waited < kCarrierPatienceMs; waited += kCarrierPollMs) {
     if (poll(&ended, 1, kCarrierPollMs) > 0) break;
     // The default route is the last thing that a carrier sets up.
-    if (absl::StrContains(runtime::ReadRecord(proc + "route"), "tap0\t00000000")) {
-      return absl::OkStatus();
-    }
+    if (CarrierHasDefaultRoute(proc)) return absl::OkStatus();
   }
   const std::string printed = runtime::ReadRecordEnd(log, 300);
   return absl::UnavailableError(

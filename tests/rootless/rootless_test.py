@@ -42,7 +42,7 @@ class Hosts(unittest.TestCase):
         os.chown(self.place / "home", USER, USER)
         (self.place / "passwd").write_text(
             f"root:x:0:0::/root:/bin/sh\ntester:x:{USER}:{USER}::{self.place}/home:/bin/sh\n")
-        self.host, _ = real_cluster.host_on_a_lan(self.addCleanup)
+        self.host, self.gateway = real_cluster.host_on_a_lan(self.addCleanup)
 
     def delegate_cgroup(self):
         mount = subprocess.check_output(["findmnt", "-nfo", "TARGET", "-t", "cgroup2"], text=True)
@@ -115,6 +115,17 @@ class Hosts(unittest.TestCase):
     @unittest.skipUnless(shutil.which("pasta"), "needs passt")
     def test_a_host_with_pasta(self):
         self.run_as_user("PodNetwork", "Kubectl", tun=True, SKIFF_ROOTLESS_NETWORK="pasta")
+
+    @unittest.skipUnless(shutil.which("pasta") and shutil.which("slirp4netns"),
+                         "needs passt and slirp4netns")
+    def test_an_ipv6_only_cluster(self):
+        self.gateway.sh("ip address add 2001:db8::2/64 dev eth0 nodad")
+        self.addCleanup(hosts.EchoServer(self.gateway, "gateway", address="::").close)
+        self.host.sh("ip address add 2001:db8::1/64 dev eth0 nodad;"
+                     "ip route add default via 2001:db8::2; ip -4 address flush dev eth0")
+        for carrier in "pasta", "slirp4netns":
+            with self.subTest(carrier):
+                self.run_as_user("Ipv6Only", tun=True, SKIFF_ROOTLESS_NETWORK=carrier)
 
     @unittest.skipUnless(all(map(shutil.which, ("newuidmap", "docker-registry", "skopeo"))),
                          "needs uidmap, docker-registry and skopeo")

@@ -487,6 +487,25 @@ class PodNetwork(Case):
         self.assertEqual(self.output("late", "wget -qO- web"), "web\n")
 
 
+class Ipv6Only(Case):
+    def test_addresses_services_and_egress_also_after_a_restart(self):
+        data = tempfile.mkdtemp()
+        cluster = self.open(data_dir=data, cluster_cidr="fd00:10:244::/56")
+        self.assertNotIn("host's network", self.warnings())
+        cluster.apply("{apiVersion: v1, kind: Service, metadata: {name: site}, spec: {"
+                      "selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}}")
+        web = self.start("web", SERVE, {"readinessProbe": {"httpGet": {"port": 8080},
+                                                           "periodSeconds": 1}})
+        for restart in True, False:
+            eventually(lambda: self.inside("web", "busybox timeout 2 wget -qO- site"), "web\n")
+            eventually(lambda: self.inside("web", "(echo; sleep 0.3) | nc -w 1 2001:db8::2 8080"),
+                       "gateway 2001:db8::1\n")
+            if restart:
+                self.cluster.close(stop_pods=False)
+                self.open(data_dir=data)
+        self.assertEqual(web["hostIPs"], [{"ip": "2001:db8::1"}])
+
+
 class Kubectl(Case):
     def test_port_forward_and_the_api_from_a_pod(self):
         cluster = self.open(listen="127.0.0.1:0")
