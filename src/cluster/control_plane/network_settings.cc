@@ -91,8 +91,7 @@ absl::StatusOr<api::ClusterNetwork> WithAddOnOptions(api::ClusterNetwork network
   if (pool && !network.HasIpv4()) {
     return absl::InvalidArgumentError(
         "option load_balancer_pool: the pool is IPv4 and the cluster is IPv6 only; leave the "
-        "option "
-        "out to serve LoadBalancer Services on the nodes' addresses");
+        "option out to serve LoadBalancer Services on the nodes' addresses");
   }
   for (const std::string& text : {network.PodCidrV4(), network.ServiceCidrV4()}) {
     const absl::StatusOr<Subnet> range = Subnet::Parse(text);

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/cluster_network.h"
 #include "base/fork_safety.h"
+#include "base/ip_address.h"
 #include "base/public_key.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
@@ -84,7 +85,8 @@ absl::StatusOr<WorkerIdentity> PlanIdentity(const WorkerOptions& options,
     std::erase(out.servers, first);
     out.servers.insert(out.servers.begin(), first);
   }
-  if (!options.node_ip.empty()) out.node_ip = options.node_ip;
+  // The server accepts only the canonical form of an address.
+  if (const std::optional<Ip> given = Ip::Parse(options.node_ip)) out.node_ip = given->ToString();
   if (!IsLocalIp(out.node_ip)) {
     SKIFF_ASSIGN_OR_RETURN(out.node_ip, LocalIpTowards(out.servers.front(), out.node_ip));
   }

@@ -1,6 +1,5 @@
 #include "cluster/workers/worker_addresses.h"
 
-#include <arpa/inet.h>
 #include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -25,22 +24,10 @@ namespace {
 
 constexpr int kDefaultApiPort = 6443;
 
-using ResolvedAddresses = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
-
 std::string TextOfIp(const sockaddr* address, socklen_t size) {
   std::array<char, NI_MAXHOST> text{};
   getnameinfo(address, size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST);
   return text.data();
-}
-
-// Returns null unless `ip` is a numeric address.
-ResolvedAddresses NumericSocketAddress(const std::string& ip, int port) {
-  addrinfo hints{};
-  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
-  hints.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(ip.c_str(), absl::StrCat(port).c_str(), &hints, &found) != 0) found = nullptr;
-  return {found, freeaddrinfo};
 }
 
 }  // namespace
@@ -51,10 +38,9 @@ absl::StatusOr<std::string> ServerAddressOf(const std::string& url) {
   const bool bracketed = absl::StartsWith(text, "[");
   const size_t colon = text.find(':', bracketed ? text.find(']') : 0);
   absl::string_view host = text.substr(0, colon);
-  in6_addr ipv6{};
   const bool valid_host =
       bracketed ? absl::ConsumePrefix(&host, "[") && absl::ConsumeSuffix(&host, "]") &&
-                      inet_pton(AF_INET6, std::string(host).c_str(), &ipv6) == 1
+                      Ip::Parse(host).value_or(Ip()).is_v6()
                 : !host.empty() && host.find_first_of("[]") == absl::string_view::npos;
   if (!valid_host || text.find_first_of("/@?# ") != absl::string_view::npos ||
       (colon != absl::string_view::npos && !absl::SimpleAtoi(text.substr(colon + 1), &port)) ||
@@ -75,7 +61,7 @@ absl::StatusOr<std::string> ResolveServerIp(const std::string& address, bool pre
     return absl::UnavailableError(
         absl::StrCat("cannot resolve the server name ", host, ": ", gai_strerror(error)));
   }
-  const ResolvedAddresses owned(found, freeaddrinfo);
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(found, freeaddrinfo);
   for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
     if ((at->ai_family == AF_INET6) == prefer_ipv6) return TextOfIp(at->ai_addr, at->ai_addrlen);
   }
@@ -87,14 +73,13 @@ absl::StatusOr<std::string> LocalIpTowards(const std::string& address, const std
   for (const bool prefer_ipv6 : {false, true}) {
     SKIFF_ASSIGN_OR_RETURN(const std::string ip, ResolveServerIp(address, prefer_ipv6));
     if (!like.empty() && absl::StrContains(ip, ':') != absl::StrContains(like, ':')) continue;
-    const ResolvedAddresses server = NumericSocketAddress(ip, kDefaultApiPort);
-    if (server == nullptr) continue;
+    const std::optional<Ip> server = Ip::Parse(ip);
+    if (!server) continue;
     sockaddr_storage storage{};
     auto* const name = reinterpret_cast<sockaddr*>(&storage);
-    socklen_t size = sizeof storage;
-    const UniqueFd probe(socket(server->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-    if (connect(probe.get(), server->ai_addr, server->ai_addrlen) == 0 &&
-        getsockname(probe.get(), name, &size) == 0) {
+    socklen_t size = server->ToSocketAddress(kDefaultApiPort, &storage);
+    const UniqueFd probe(socket(storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    if (connect(probe.get(), name, size) == 0 && getsockname(probe.get(), name, &size) == 0) {
       return TextOfIp(name, size);
     }
     error = errno;
@@ -105,12 +90,13 @@ absl::StatusOr<std::string> LocalIpTowards(const std::string& address, const std
 }
 
 bool IsLocalIp(const std::string& ip) {
-  const ResolvedAddresses name = NumericSocketAddress(ip, 0);
-  const std::optional<Ip> parsed = Ip::Parse(ip);
-  if (name == nullptr || !parsed) return false;
-  const UniqueFd probe(socket(name->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  return bind(probe.get(), name->ai_addr, name->ai_addrlen) == 0 &&
-         network::MachineHasAddress(*parsed);
+  const std::optional<Ip> address = Ip::Parse(ip);
+  if (!address) return false;
+  sockaddr_storage name{};
+  const socklen_t size = address->ToSocketAddress(0, &name);
+  const UniqueFd probe(socket(name.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  return bind(probe.get(), reinterpret_cast<sockaddr*>(&name), size) == 0 &&
+         network::MachineHasAddress(*address);
 }
 
 std::string ShortHostName() {
