@@ -137,7 +137,9 @@ class Settings(unittest.TestCase):
                 (("--cluster-cidr", "fd00:1::/56", "--service-cidr", "fd00:1::/112"), "overlaps"),
                 ((*DUAL[:3], "fd00:43::/112,10.43.0.0/16"), "same IP families in the same order"),
                 (("--cluster-cidr", "fd00:1::/56", "--load-balancer-pool", "192.0.2.16/28"),
-                 "IPv6 only")]:
+                 "IPv6 only"),
+                ((*DUAL, "--load-balancer-pool", "2001:db8::/120"), "is not an IPv4 range"),
+                (("--ingress-trusted-proxies", "2001:db8::1/64"), "is not an IP address or")]:
             with self.subTest(flags):
                 self.assertIn(message, server.refusal(*flags))
 
@@ -151,6 +153,31 @@ class Settings(unittest.TestCase):
         server.stop()
         self.assertIn("cannot change to IPv4,IPv6", server.refusal(*DUAL))
         self.assertFalse((server.data / "network.json").exists())
+        server.start().api.get(f"{SERVICES}/manual")
+
+    def test_a_dual_stack_cluster_stays_dual_stack(self):
+        server = new_server(self.addCleanup, command="dev").start(*DUAL)
+        before = server.api.call("POST", SERVICES, service("a", **DUAL_POLICY))["spec"]
+        server.stop()
+        for flags, families in [(("--cluster-cidr", "10.42.0.0/16"), "IPv4;"),
+                                (("--service-cidr", "fd00:43::/112"), "IPv6;"),
+                                (("--service-cidr", "fd00:43::/112,10.43.0.0/16"), "IPv6,IPv4;")]:
+            self.assertIn(f"cannot change to {families}", server.refusal(*flags))
+        self.assertEqual(server.start().api.get(f"{SERVICES}/a")["spec"], before)
+
+    def test_a_pool_warns_about_ipv6_services(self):
+        api = new_server(self.addCleanup, command="dev").start(
+            *DUAL, "--load-balancer-pool", "192.0.2.16/28").api
+        for name, spec, message, addresses in [
+                ("six", {"ipFamilies": ["IPv6"]}, "only IPv4 addresses", []),
+                ("both", DUAL_POLICY, "no IPv6 addresses", ["192.0.2.16"])]:
+            api.call("POST", SERVICES, service(name, type="LoadBalancer", **spec))
+            events = f"/api/v1/events?fieldSelector=involvedObject.name={name}"
+            event = eventually(lambda path=events: api.get(path)["items"])[0]
+            self.assertEqual(event["type"], "Warning")
+            self.assertIn(message, event["message"])
+            status = api.get(f"{SERVICES}/{name}")["status"]["loadBalancer"]
+            self.assertEqual([one["ip"] for one in status.get("ingress", [])], addresses)
 
     def test_ipv6_only_is_stored_and_its_range_fills_up(self):
         server = new_server(self.addCleanup, command="dev").start("--service-cidr", "FD00:43::/124")
@@ -178,7 +205,8 @@ class Settings(unittest.TestCase):
         wrong = machines.simulated_worker(first.directory, "v4", self.addCleanup, "127.0.0.2")
         self.assertIn("primary family, IPv6", wrong.refusal(
             "--server", f"https://{first.address}", "--token", first.token()))
-        machines.simulated_worker(first.directory, "w", self.addCleanup, "2001:db8::3").join(first)
+        machines.simulated_worker(first.directory, "w", self.addCleanup,
+                                  "2001:DB8:0::3").join(first)
         self.assertIn({"type": "InternalIP", "address": "2001:db8::3"},
                       first.api.get("/api/v1/nodes/w")["status"]["addresses"])
 

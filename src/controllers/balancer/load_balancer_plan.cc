@@ -242,6 +242,10 @@ class PoolAssigner {
       corev1::LoadBalancerIngress* entry = outcome.status.add_ingress();
       entry->set_ip(FormatIpv4(found->second));
       entry->set_ip_mode("VIP");
+      if (object.As<corev1::Service>().spec().ip_families_size() > 1) {
+        outcome.warns = true;
+        outcome.message += "; the pool has no IPv6 addresses, so IPv6 clients need the node ports";
+      }
       return outcome;
     }
     if (requested.empty()) {
