@@ -129,7 +129,9 @@ class OneHost(unittest.TestCase):
     def test_an_ipv6_only_cluster_survives_a_restart_and_leaves_nothing(self):
         host, gateway = host_with_ipv6(self.addCleanup)
         gateway.sh(f"ip route add fd00:10:244::/56 via {HOST}")
-        cluster = Cluster(host, self.addCleanup, "--nodes", "2", "--ipv6-routed", *IPV6_ONLY)
+        cluster = Cluster(host, self.addCleanup, "--nodes", "2", "--ipv6-routed",
+                          "--direct-routing", *IPV6_ONLY)
+        self.assertIn("IPv6 pods use the overlay", cluster.log())
         near = start_pod(cluster, "near", nodeName="node-0", serve=())
         far = start_pod(cluster, "far", nodeName="node-1", serve=())
         self.assertEqual(near.sh("ip -4 address show dev eth0"), "")
