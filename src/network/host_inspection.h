@@ -16,7 +16,7 @@ class HostNetwork {
  public:
   // Without `with_ipv6`, the host appears to have no IPv6 addresses and routes. That saves listing
   // a routing table that may be large.
-  static absl::StatusOr<HostNetwork> Read(Rtnetlink* routing, bool with_ipv6 = true);
+  static absl::StatusOr<HostNetwork> Read(Rtnetlink* routing, bool with_ipv6);
   // The same for the calling thread's namespace.
   static absl::StatusOr<HostNetwork> Read(bool with_ipv6);
 

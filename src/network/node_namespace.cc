@@ -211,7 +211,8 @@ std::optional<int> NodeNamespace::PodMtuOn(const HostNetwork& host) const {
 }
 
 absl::Status NodeNamespace::InspectHost() {
-  SKIFF_ASSIGN_OR_RETURN(const HostNetwork found, HostNetwork::Read(&host_routing_));
+  const bool ipv6 = LayoutOf(IpFamily::kIpv6) != nullptr;
+  SKIFF_ASSIGN_OR_RETURN(const HostNetwork found, HostNetwork::Read(&host_routing_, ipv6));
   for (const NodeLayout& layout : layouts_) {
     const auto holder = found.LinkWith(layout.host_address());
     if (created_ && holder.ok() && holder->name != name_ &&

@@ -167,7 +167,7 @@ bool PortClaims::IsOwnAddress(const Ip& address, Round* round) const {
   }
   if (!round->host) {
     absl::StatusOr<Rtnetlink> routing = Rtnetlink::Open(node_->host());
-    round->host = routing.ok() ? HostNetwork::Read(&*routing) : routing.status();
+    round->host = routing.ok() ? HostNetwork::Read(&*routing, node.is_v6()) : routing.status();
   }
   if (!round->host->ok()) return false;
   const absl::StatusOr<Link> link = (*round->host)->LinkWith(address);
