@@ -698,6 +698,9 @@ absl::Status RocksdbStorage::Retry(absl::FunctionRef<rocksdb::Status()> write) {
   // first attempt.
   for (int attempt = 0; attempt < 3; ++attempt) {
     if (failed_) {
+      // Resume may start a log too, and RocksDB never recovers if it cannot create one.
+      result = Error(env_->PrepareLog());
+      if (!result.ok()) continue;
       MutexLock lock(&resume_mutex_);
       resumed_ = true;
       result = Error(db_->Resume());

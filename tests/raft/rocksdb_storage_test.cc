@@ -15,6 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "base/notification.h"
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
@@ -507,6 +508,32 @@ TEST_CASE("WithoutADescriptorWritesAreRefusedUntilThereIsOne") {
     REQUIRE(status.ok());
   }
   CHECK(DataOf(*storage, 1, index).size() == index);
+}
+
+TEST_CASE("WritesSucceedAgainAfterAFlushAndItsRecoveryLackedDescriptors") {
+  TempDir dir;
+  const auto storage = Open(dir.path());
+  Index written = 0;
+  const auto write = [&] {
+    const bool ok = storage->Write(Append({Data(1, written + 1, std::string(1 << 20, 'x'))})).ok();
+    written += ok ? 1 : 0;
+    return ok;
+  };
+  REQUIRE(write());
+  rlimit before{};
+  REQUIRE(getrlimit(RLIMIT_NOFILE, &before) == 0);
+  const rlimit none{0, before.rlim_max};  // Closing a file does not free a descriptor either.
+  REQUIRE(setrlimit(RLIMIT_NOFILE, &none) == 0);
+  while (written < 100 && write()) continue;
+  // The flush fails in the background, and RocksDB then pauses for a second.
+  for (int i = 0; i < 15; ++i) {
+    absl::SleepFor(absl::Milliseconds(100));
+    write();
+  }
+  REQUIRE(setrlimit(RLIMIT_NOFILE, &before) == 0);
+  CHECK(written < 100);
+  CHECK(write());
+  CHECK(DataOf(*storage, 1, written).size() == written);
 }
 
 TEST_CASE("CheckpointsAreWrittenAfterADiskThatWasFull") {
