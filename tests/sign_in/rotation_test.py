@@ -213,6 +213,8 @@ class RotationTest(unittest.TestCase):
         for _ in range(2):  # The second request comes after the lease has ended.
             self.assertEqual(status(c.address, new, f"{PODS}?timeout=600ms"), 504)
         self.assertEqual(status(c.address, new, f"{PODS}?resourceVersion=0"), 200)
+        whoami = "/apis/authentication.k8s.io/v1/selfsubjectreviews?timeout=2s"
+        self.assertEqual(Api(c.address, new).ask("POST", whoami, {"metadata": {}})[0], 201)
 
     def test_servers_on_etcd(self):
         etcd = Etcd(self.directory, self.addCleanup, flags=["--quota-backend-bytes=4000000"])

@@ -26,7 +26,8 @@ bool UsesCertificateAndQuorum(const http::Exchange& exchange) {
   const apiserver::http::RequestInfo info = apiserver::http::InfoOf(request);
   const bool stale_read = apiserver::http::IsRead(request) && info.subresource.empty() &&
                           request.Query("resourceVersion") == "0";
-  return info.is_resource && !stale_read && !exchange.tls()->peer_certificate().empty();
+  const bool review = info.group == "authentication.k8s.io" || info.group == "authorization.k8s.io";
+  return info.is_resource && !stale_read && !review && !exchange.tls()->peer_certificate().empty();
 }
 
 // Calls `serve` unless the renewal fails, or takes longer than the request's timeout.

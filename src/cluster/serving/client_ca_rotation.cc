@@ -22,6 +22,8 @@ constexpr char kClientCaMap[] = "skiff-client-ca";
 constexpr char kClientCaField[] = "generation";
 constexpr absl::Duration kClientCaRetry = absl::Seconds(5);
 constexpr absl::Duration kClientCaLease = absl::Milliseconds(500);
+// Longer than a lease, because another member's clock may run slower.
+constexpr absl::Duration kClientCaLeaseWait = absl::Seconds(1);
 
 std::string ClientCaKey() {
   return store::Key(api::ResourceOf<corev1::ConfigMap>(), kClientCaNamespace, kClientCaMap);
@@ -146,7 +148,7 @@ void ClientCaRotation::Answer(const std::shared_ptr<http::Exchange>& exchange, E
     Rotate(record, [this, held = std::move(held), loop](absl::Status status) mutable {
       loop->Post([this, held = std::move(held), loop, status = std::move(status)] {
         if (!status.ok()) return apiserver::http::SendError(*held, status);
-        loop->PostAfter(options_.plane->store().alone() ? absl::ZeroDuration() : kClientCaLease,
+        loop->PostAfter(options_.plane->store().alone() ? absl::ZeroDuration() : kClientCaLeaseWait,
                         [held] { apiserver::http::SendJson(*held, 200, "{}"); });
       });
     });
