@@ -82,7 +82,8 @@ absl::Status Home::Make(const std::string& data_dir) {
   if (UnfinishedRestore(data_dir).exists()) {
     return absl::FailedPreconditionError(
         absl::StrCat("`skiff backup restore` has not finished in data directory ", data_dir,
-                     ": repeat it, or erase the directory with `skiff reset --delete-data`"));
+                     ": repeat it. If the directory held nothing that you need before the restore, "
+                     "`skiff reset --delete-data` erases it instead"));
   }
   std::error_code error;
   const fs::path absolute = fs::absolute(data_dir, error);

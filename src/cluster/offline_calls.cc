@@ -1,4 +1,8 @@
 // The public calls that need no open cluster: offline snapshots and the host check.
+#include <unistd.h>
+
+#include <cerrno>
+
 #include "absl/strings/str_cat.h"
 #include "base/clock.h"
 #include "base/status.h"
@@ -8,6 +12,7 @@
 #include "cluster/home.h"
 #include "cluster/membership/member_identity.h"
 #include "cluster/membership/members.h"
+#include "cluster/recovery/stopped_data_dir.h"
 #include "network/host_inspection.h"
 #include "runtime/host_check.h"
 #include "skiff/cluster.h"
@@ -60,6 +65,9 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
   }
   // This verifies the snapshot before anything is made.
   SKIFF_RETURN_IF_ERROR(cluster::RestoreNetwork(path, data_dir));
+  // With a new origin, the restored cluster does not prune the backups of the former one.
+  const std::string origin = cluster::BackupOriginFileOf(data_dir);
+  if (unlink(origin.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, origin);
   if (member) {
     SKIFF_ASSIGN_OR_RETURN(
         identity, cluster::IdentifyMember(*member, data_dir, SystemClock().Now(), Logger()));

@@ -83,6 +83,23 @@ class InterruptionTest(BackupCase):
         self.assert_restored()
         self.assertEqual(len(self.new.start().api.get(machines.PODS)["items"]), 2)
 
+    def test_a_failed_restore_of_a_node_leaves_an_existing_cluster_able_to_start(self):
+        self.back_up_two_claims()
+        self.mount(self.new.data.parent, "64m")
+        self.new.start().stop()
+        disk = os.statvfs(self.new.data)
+        (self.new.data.parent / "filler").write_bytes(bytes(disk.f_bavail * disk.f_frsize - 500000))
+        self.assertIn("No space left", self.restore(self.new.data, "--node", "a-node-0", code=1))
+        (self.new.data.parent / "filler").unlink()
+        self.assertEqual(self.new.start().api.get(machines.PODS)["items"], [])
+
+    def test_a_mount_point_in_place_of_the_store_is_refused_beforehand(self):
+        self.back_up_two_claims()
+        self.new.data.mkdir()
+        store = self.mount(self.new.data / "store", "64m")
+        self.assertIn("is a mount point", self.restore(self.new.data, code=1))
+        self.assertEqual(list(self.new.data.iterdir()), [store])
+
 
 class TrialTest(BackupCase):
     def backup(self, server):
@@ -121,6 +138,15 @@ class TrialTest(BackupCase):
 
         self.assert_separate_retention(self.server("--runtime", "fake", command="dev").start(),
                                        restore, command="dev")
+
+    def test_a_cluster_that_is_restored_in_place_keeps_its_earlier_backups(self):
+        self.configure(keep=1)
+        server = self.server("--runtime", "fake", command="dev").start()
+        first = self.backup(server)
+        server.stop()
+        server.skiff("snapshot", "restore", "--replace", self.backups / first / "snapshot")
+        second = self.backup(server.start())
+        self.assertEqual(set(self.listed()), {first, second})
 
     def test_so_does_a_cluster_in_etcd(self):
         self.configure(keep=1)

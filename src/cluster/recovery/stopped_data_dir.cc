@@ -94,17 +94,6 @@ bool IsDataDir(const std::string& dir) {
          });
 }
 
-// A mount point cannot be renamed, and renaming a link would leave the store on its disk.
-absl::Status CheckStoreIsInside(const std::string& dir) {
-  const std::string store = StoreOf(dir);
-  std::error_code error;
-  const bool is_link = std::filesystem::is_symlink(store, error);
-  if (!is_link && !runtime::IsMountRoot(store)) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      store, is_link ? " is a symbolic link: remove the link" : " is a mount point: unmount it",
-      " and repeat the command; the old store stays on its own disk"));
-}
-
 // Volumes and pods belong to a node by its name, which is made from the member's.
 absl::Status CheckNodeNamesStay(const std::string& dir, const std::string& member) {
   const std::string prefix = member.empty() ? "node-" : member + "-node-";
@@ -256,6 +245,17 @@ absl::StatusOr<StoppedDataDir::Replaced> StoppedDataDir::Restore(const std::stri
       Cluster::RestoreSnapshot(snapshot, path_,
                                member.name.empty() ? std::nullopt : std::optional(member)));
   return out;
+}
+
+// A mount point cannot be renamed, and renaming a link would leave the store on its disk.
+absl::Status CheckStoreIsInside(const std::string& dir) {
+  const std::string store = StoreOf(dir);
+  std::error_code error;
+  const bool is_link = std::filesystem::is_symlink(store, error);
+  if (!is_link && !runtime::IsMountRoot(store)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      store, is_link ? " is a symbolic link: remove the link" : " is a mount point: unmount it",
+      " and repeat the command; the old store stays on its own disk"));
 }
 
 absl::Status CheckStoreNotLost(const std::string& dir, const std::optional<MemberOptions>& member) {

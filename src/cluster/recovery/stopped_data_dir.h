@@ -46,6 +46,12 @@ class StoppedDataDir {
   std::vector<UniqueFd> locks_;
 };
 
+// The file from which a cluster without members derives the origin of its backups.
+inline std::string BackupOriginFileOf(const std::string& dir) { return dir + "/backup-origin"; }
+
+// kFailedPrecondition: the store's directory in `dir` cannot be replaced by a rename.
+absl::Status CheckStoreIsInside(const std::string& dir);
+
 // kFailedPrecondition: a new, empty cluster would start in `dir`, which has the volumes of another
 // or has been cleared for a join.
 absl::Status CheckStoreNotLost(const std::string& dir, const std::optional<MemberOptions>& member);

@@ -65,7 +65,7 @@ class BackupRestore {
     absl::Status status = Stage();
     if (status.ok()) status = Publish();
     if (!status.ok()) {
-      unfinished_.Undo().IgnoreError();  // The next attempt tries again.
+      RollBack(&status);
       return status;
     }
     SKIFF_RETURN_IF_ERROR(unfinished_.Finish());
@@ -121,6 +121,18 @@ class BackupRestore {
     return absl::OkStatus();
   }
 
+  // A directory that had a cluster before the restore can start again. Any other keeps the record,
+  // because it would start as a new, empty cluster.
+  void RollBack(absl::Status* failure) const {
+    absl::Status undone = unfinished_.Undo();
+    if (undone.ok() && HoldsCluster(dir_)) undone = unfinished_.Finish();
+    if (undone.ok()) return;
+    *failure = absl::Status(
+        failure->code(),
+        absl::StrCat(failure->message(),
+                     "; restored files remain until the restore is repeated: ", undone.message()));
+  }
+
   absl::Status PrepareDirectory() const {
     SKIFF_RETURN_IF_ERROR(unfinished_.Undo());
     if (whole() && (HoldsCluster(dir_) || !ListDirectory(StoreOf(dir_)).empty())) {
@@ -128,6 +140,7 @@ class BackupRestore {
           absl::StrCat("data directory ", dir_, " holds a cluster: restore into a new directory, ",
                        "or erase this one with `skiff reset --delete-data`"));
     }
+    if (whole()) SKIFF_RETURN_IF_ERROR(CheckStoreIsInside(dir_));
     for (const BackupVolume& volume : volumes_) {
       const std::string path = dir_ + "/" + PlaceOf(volume);
       if (ListDirectory(path).empty()) continue;

@@ -14,6 +14,7 @@
 #include "cluster/objects/await.h"
 #include "cluster/operations/backups/backup_hooks.h"
 #include "cluster/operations/backups/backup_writer.h"
+#include "cluster/recovery/stopped_data_dir.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/staging.h"
 
@@ -142,7 +143,7 @@ class ScheduledBackups final : public Backups {
       SKIFF_ASSIGN_OR_RETURN(const MemberIdentity identity, LoadIdentity(home_ + "/member"));
       origin_ = ShortBackupId(absl::StrCat(identity.cluster_id));
     } else {
-      const std::string path = home_ + "/backup-origin";
+      const std::string path = BackupOriginFileOf(home_);
       std::string seed = ReadFileContents(path).value_or("");
       if (seed.empty()) {
         seed = Rng::FromSystem().Uuid();
