@@ -17,6 +17,7 @@
 #include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/write_fully.h"
 #include "http/client.h"
 
 namespace skiff::cli {
@@ -73,15 +74,6 @@ absl::StatusOr<std::string> MergedText(JsonValue config, const std::string& kube
     config.Member(name) = own.Member(name);
   }
   return api::JsonToYaml(config.ToString());
-}
-
-bool WriteFully(int fd, absl::string_view text) {
-  while (!text.empty()) {
-    const ssize_t count = write(fd, text.data(), text.size());
-    if (count < 0 && errno != EINTR) return false;
-    if (count > 0) text.remove_prefix(static_cast<size_t>(count));
-  }
-  return true;
 }
 
 absl::Status WriteInPlace(const std::string& path, const std::string& text) {

@@ -15,6 +15,7 @@
 #include "base/list_directory.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/write_fully.h"
 #include "runtime/file_tree.h"
 #include "runtime/rootless/id_mapping.h"
 
@@ -129,12 +130,7 @@ absl::Status LinkNames(const std::string& dir, const VolumeFiles& files) {
 }  // namespace
 
 absl::Status WriteAll(int fd, absl::string_view content, const std::string& path) {
-  while (!content.empty()) {
-    const ssize_t n = write(fd, content.data(), content.size());
-    if (n < 0) return ErrnoStatus(errno, path);
-    content.remove_prefix(static_cast<size_t>(n));
-  }
-  return absl::OkStatus();
+  return WriteFully(fd, content) ? absl::OkStatus() : ErrnoStatus(errno, path);
 }
 
 absl::Status CheckVolumePath(const std::string& path) {

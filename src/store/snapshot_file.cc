@@ -12,6 +12,7 @@
 #include "base/sync_directory.h"
 #include "base/unique_fd.h"
 #include "base/varint.h"
+#include "base/write_fully.h"
 #include "raft/crc32c.h"
 #include "raft/rocksdb_storage.h"
 #include "store/recover.h"
@@ -157,15 +158,9 @@ absl::StatusOr<SnapshotSummary> SaveSnapshot(const Snapshot& snapshot, const std
   if (!fd.valid()) return ErrnoStatus(errno, path);
   absl::Status written;
   const auto write_piece = [&](absl::string_view bytes) {
-    while (!bytes.empty()) {
-      const ssize_t n = write(fd.get(), bytes.data(), bytes.size());
-      if (n < 0) {
-        written = ErrnoStatus(errno, path);
-        return false;
-      }
-      bytes.remove_prefix(static_cast<size_t>(n));
-    }
-    return true;
+    if (WriteFully(fd.get(), bytes)) return true;
+    written = ErrnoStatus(errno, path);
+    return false;
   };
   const SnapshotSummary out = WriteSnapshot(snapshot, write_piece, keys);
   if (written.ok() && (fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0)) {

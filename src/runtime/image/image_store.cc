@@ -18,6 +18,7 @@
 #include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
+#include "base/write_fully.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/image_index.h"
@@ -41,9 +42,8 @@ absl::Status WriteFile(const std::string& path, absl::string_view content) {
   const std::string temporary = absl::StrCat(path, ".tmp");
   UniqueFd fd(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, temporary);
-  errno = ENOSPC;  // A short write sets none.
-  if (write(fd.get(), content.data(), content.size()) != static_cast<ssize_t>(content.size()) ||
-      fdatasync(fd.get()) != 0 || rename(temporary.c_str(), path.c_str()) != 0) {
+  if (!WriteFully(fd.get(), content) || fdatasync(fd.get()) != 0 ||
+      rename(temporary.c_str(), path.c_str()) != 0) {
     return ErrnoStatus(errno, path);
   }
   return absl::OkStatus();

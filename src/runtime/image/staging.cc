@@ -14,6 +14,7 @@
 #include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
+#include "base/write_fully.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/layer_fetch.h"
@@ -112,12 +113,7 @@ absl::Status Staging::AddFile(const std::string& name, absl::string_view content
   const UniqueFd fd(
       openat(fd_.get(), name.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, path_);
-  while (!content.empty()) {
-    const ssize_t n = write(fd.get(), content.data(), content.size());
-    if (n < 0) return ErrnoStatus(errno, path_);
-    content.remove_prefix(static_cast<size_t>(n));
-  }
-  return absl::OkStatus();
+  return WriteFully(fd.get(), content) ? absl::OkStatus() : ErrnoStatus(errno, path_);
 }
 
 absl::Status Staging::Sync() const {
