@@ -24,7 +24,7 @@ class FullDiskTest(unittest.TestCase):
         with open(filler, "wb", buffering=0) as file, contextlib.suppress(OSError):
             while True:
                 file.write(bytes(1 << 20))
-        # The store's log has some room left in its last block.
+        # The write-ahead log is preallocated, so writes succeed until that space is used up.
         big = {"metadata": {"generateName": "big-"}, "data": {"a": "x" * 150_000}}
         eventually(lambda: machine.api.ask(
             "POST", "/api/v1/namespaces/kube-public/configmaps", big)[0], 429)

@@ -4,19 +4,15 @@ import base64
 import contextlib
 import http.client
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 import unittest
 import uuid
 
 import yaml
+from etcd.etcd_members import Etcd
 from support import PATIENCE, SKIFF, eventually, hosts, temporary_directory
 from support.machines import PODS, Api, Server, pod, simulated_worker
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "etcd"))
-from etcd_members import Etcd
 
 MAPS = "/api/v1/namespaces/kube-system/configmaps"
 RECORD = f"{MAPS}/skiff-client-ca"
