@@ -23,8 +23,13 @@ inline constexpr char kRunAnnotation[] = "skiff.dev/run";
 inline constexpr char kRunInputsAnnotation[] = "skiff.dev/run-inputs";    // The number of Secrets.
 inline constexpr char kRunOutputsAnnotation[] = "skiff.dev/run-outputs";  // A JSON array of paths.
 inline constexpr char kRunTimeoutAnnotation[] = "skiff.dev/run-timeout";  // Such as "1.5s".
-// An annotation of a Job that is suspended until its inputs are stored.
+// An annotation of a Job that is suspended until its inputs are stored. On a Job that the
+// caller named, it is the digest of the request, so that only the same request resumes the upload.
 inline constexpr char kRunUploadingAnnotation[] = "skiff.dev/run-uploading";
+// An annotation of the pods of any Job with activeDeadlineSeconds: when that ends, in RFC 3339.
+inline constexpr char kJobDeadlineAnnotation[] = "skiff.dev/job-deadline";
+// A node's clock may be ahead of the servers' by this much before that deadline is corrected.
+inline constexpr int kJobDeadlineSkewSeconds = 5;
 
 inline constexpr char kRunInputType[] = "skiff.dev/run-input";
 inline constexpr char kRunOutputType[] = "skiff.dev/run-output";
@@ -41,6 +46,7 @@ inline constexpr char kRunEndedAnnotation[] = "skiff.dev/ended";
 inline constexpr char kRunTimeoutReason[] = "RunTimeout";
 inline constexpr char kRunImageReason[] = "ImageUnavailable";
 inline constexpr char kRunOutputLostReason[] = "OutputLost";
+inline constexpr char kRunPodLostReason[] = "PodLost";
 
 // The limits of one bundle.
 inline constexpr int64_t kMaxRunBytes = 32 << 20;

@@ -19,6 +19,8 @@ namespace {
 constexpr size_t kMaxGenerateName = 58;
 // How long a client of `run` may take to store a Job's inputs.
 constexpr absl::Duration kLongestUpload = absl::Minutes(10);
+// How long a deadline waits for kubelets to report what happened while the control plane was down.
+constexpr absl::Duration kLongestStatusCatchUp = absl::Seconds(20);
 
 const batchv1::JobCondition* Find(const batchv1::Job& job, const std::string& type) {
   for (const batchv1::JobCondition& condition : job.status().conditions()) {
@@ -66,8 +68,9 @@ class Round {
       const char* const decision = ending_->success ? "SuccessCriteriaMet" : "FailureTarget";
       stops_later_ = observed_.room.in_steps && Find(job_, decision) == nullptr;
       if (!stops_later_) StopActive();
-    } else if (!job_.metadata().has_deletion_timestamp()) {
+    } else if (!job_.metadata().has_deletion_timestamp() && !awaits_statuses_) {
       Adjust();
+      UpdatePodDeadlines();
       if (IsComplete()) {
         End(/*success=*/true, "CompletionsReached", "Reached expected number of succeeded pods");
       } else {
@@ -142,12 +145,13 @@ class Round {
     }
     for (const api::ObjectPtr& pod : pods_) {
       if (!HasFailed(Typed(pod), job_)) continue;
+      if (std::min(observed_.now, PodEndedAt(Typed(pod))) >= Deadline()) continue;
       const FailureVerdict verdict = JudgeFailure(Typed(pod), job_);
       if (verdict.fails_job.has_value()) {
         return End(/*success=*/false, "PodFailurePolicy", *verdict.fails_job);
       }
     }
-    if (failures_ > job_.spec().backoff_limit() || RestartedTooOften()) {
+    if (failures_ - CountEndedLate("Failed") > job_.spec().backoff_limit() || RestartedTooOften()) {
       return End(/*success=*/false, "BackoffLimitExceeded",
                  "Job has reached the specified backoff limit");
     }
@@ -188,18 +192,76 @@ class Round {
     return restarts > 0 && restarts >= job_.spec().backoff_limit();
   }
 
-  bool IsPastDeadline() {
+  absl::Time Deadline() const {
     if (!job_.spec().has_active_deadline_seconds() || !status_->has_start_time() ||
         job_.spec().suspend()) {
-      return false;
+      return absl::InfiniteFuture();
     }
     // Going on, it starts its clock anew (see Suspend).
+    const bool resumes = Find(job_, "Suspended") != nullptr;
+    return api::ToAbsl(resumes ? api::MakeTime(observed_.now) : status_->start_time()) +
+           absl::Seconds(job_.spec().active_deadline_seconds());
+  }
+
+  // Returns how many pods were still running at the deadline, and have since reached `phase`.
+  int CountEndedLate(const std::string& phase) const {
+    const absl::Time deadline = Deadline();
+    if (observed_.now + absl::Seconds(client::kJobDeadlineSkewSeconds) < deadline) return 0;
+    return static_cast<int>(std::count_if(pods_.begin(), pods_.end(), [&](const auto& pod) {
+      const corev1::PodStatus& status = Typed(pod).status();
+      // Before the deadline, only the shim of a node whose clock is ahead can have enforced it.
+      return status.phase() == phase && PodEndedAt(Typed(pod)) >= deadline &&
+             (observed_.now >= deadline || status.reason() == "DeadlineExceeded");
+    }));
+  }
+
+  // A pod may have ended in time while the control plane was down, and not be reported yet.
+  bool AwaitsStatuses() const {
+    if (job_.spec().active_deadline_seconds() == 0 ||  // This is how clients cancel a Job.
+        observed_.now >= observed_.listed_at + kLongestStatusCatchUp) {
+      return false;
+    }
+    return std::any_of(active_.begin(), active_.end(), [&](const api::ObjectPtr& pod) {
+      // The shim stops a running pod of `run`, whose exit is reported only after its outputs.
+      const bool ends_soon = client::IsRunPod(pod->meta()) &&
+                             Typed(pod).status().phase() == "Running" &&
+                             Deadline() <= observed_.listed_at;
+      return ends_soon || (!Typed(pod).spec().node_name().empty() &&
+                           pod->revision() <= observed_.listed_revision);
+    });
+  }
+
+  // The times at which the pods ended decide, and not the time at which they were reported.
+  bool IsPastDeadline() {
     if (Find(job_, "Suspended") != nullptr) return false;
-    const absl::Time deadline =
-        api::ToAbsl(status_->start_time()) + absl::Seconds(job_.spec().active_deadline_seconds());
-    if (observed_.now >= deadline) return true;
-    plan_.WakeAt(deadline);
-    return false;
+    if (CountEndedLate("Failed") + CountEndedLate("Succeeded") > 0) return true;
+    if (observed_.now < Deadline()) {
+      plan_.WakeAt(Deadline());
+      return false;
+    }
+    if (successes_ > 0 && IsComplete()) return false;
+    awaits_statuses_ = AwaitsStatuses();
+    if (awaits_statuses_) plan_.WakeAt(observed_.listed_at + kLongestStatusCatchUp);
+    return !awaits_statuses_;
+  }
+
+  // Empty if the Job has no deadline.
+  std::string DeadlineText() const {
+    return Deadline() < observed_.now + absl::Seconds(INT32_MAX) ? api::FormatTime(Deadline()) : "";
+  }
+
+  // Passes a changed activeDeadlineSeconds on to the shims, which would enforce the old one.
+  void UpdatePodDeadlines() {
+    const std::string text = DeadlineText();
+    int room = observed_.room.creates;
+    for (const api::ObjectPtr& pod : active_) {
+      const auto told = pod->meta().annotations().find(client::kJobDeadlineAnnotation);
+      if (told == pod->meta().annotations().end() || told->second == text) continue;
+      if (room-- <= 0) return;
+      auto changed = pod->CopyAs<corev1::Pod>();
+      (*changed->mutable_metadata()->mutable_annotations())[client::kJobDeadlineAnnotation] = text;
+      plan_.writes.push_back(client::Write::Update(std::move(changed)));
+    }
   }
 
   bool IsUploadAbandoned() {
@@ -207,7 +269,9 @@ class Round {
     if (!job_.spec().suspend() || meta.annotations().count(client::kRunUploadingAnnotation) == 0) {
       return false;
     }
-    const absl::Time deadline = api::ToAbsl(meta.creation_timestamp()) + kLongestUpload;
+    // A back end that has just restarted may resume the upload.
+    const absl::Time deadline = std::max(api::ToAbsl(meta.creation_timestamp()) + kLongestUpload,
+                                         observed_.listed_at + absl::Minutes(1));
     if (observed_.now < deadline) plan_.WakeAt(deadline);
     return observed_.now >= deadline;
   }
@@ -503,6 +567,9 @@ class Round {
     std::unique_ptr<corev1::Pod> pod = MakePodOf(*observed_.job, from);
     metav1::ObjectMeta* meta = pod->mutable_metadata();
     if (!HasFinalizer(*meta, kJobTracking)) meta->add_finalizers(kJobTracking);
+    if (const std::string deadline = DeadlineText(); !deadline.empty()) {
+      (*meta->mutable_annotations())[client::kJobDeadlineAnnotation] = deadline;
+    }
     if (index != kNoIndex) SetIndex(index, replaces, pod.get());
     plan_.events.push_back({observed_.job, "Normal", "SuccessfulCreate",
                             "Created pod: ", static_cast<int>(plan_.writes.size())});
@@ -601,7 +668,8 @@ class Round {
   int terminating_ = 0;
   int created_ = 0;
   std::optional<Ending> ending_;
-  bool stops_later_ = false;  // This plan only stores how the Job ends.
+  bool stops_later_ = false;      // This plan only stores how the Job ends.
+  bool awaits_statuses_ = false;  // The deadline has passed, and the outcome is not known yet.
   Plan plan_;
 };
 

@@ -30,6 +30,10 @@ struct JobObserved {
   std::vector<api::ObjectPtr> strays;  // Of its namespace, those that nobody controls.
   LostFailures lost_failures;
   Room room = {};
+  // When this controller first listed the pods, and that list's revision. A pod that has not
+  // changed since may have ended while the control plane was down.
+  absl::Time listed_at = absl::InfinitePast();
+  uint64_t listed_revision = 0;
 };
 
 Plan ReconcileJob(const JobObserved& observed);

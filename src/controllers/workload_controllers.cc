@@ -289,24 +289,36 @@ void ControllerManager::AddStatefulSets() {
 }
 
 void ControllerManager::AddJobs() {
-  Runner* runner = jobs_ = Add("job-controller", [this](const std::string& key) -> Plan {
-    client::Informer& pods = informers_.Of<corev1::Pod>();
-    if (absl::StartsWith(key, kPodKey)) {
-      const api::ObjectPtr pod = pods.Get(key.substr(sizeof(kPodKey) - 1));
-      return pod == nullptr || JobExistsFor(*pod, informers_) ? Plan() : ReconcileUntrackedPod(pod);
-    }
-    const api::ObjectPtr job = informers_.Of<batchv1::Job>().Get(key);
-    if (job == nullptr) return {};
-    JobObserved observed;
-    observed.job = job;
-    observed.pods = Controlled(pods, job->meta().uid());
-    observed.now = executor_->clock().Now();
-    observed.strays = pods.Uncontrolled(job->meta().namespace_());
-    const auto lost = lost_failures_.find(job->meta().uid());
-    if (lost != lost_failures_.end()) observed.lost_failures = lost->second;
-    observed.room = jobs_->RoomFor(key);
-    return ReconcileJob(observed);
-  });
+  const auto first_list = std::make_shared<JobObserved>();
+  informers_.Of<corev1::Pod>().AddHandler(
+      [this, first_list](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+        if (first_list->listed_at != absl::InfinitePast()) return;
+        if (now != nullptr) {
+          first_list->listed_revision = std::max(first_list->listed_revision, now->revision());
+        } else if (before == nullptr) {
+          first_list->listed_at = executor_->clock().Now();
+        }
+      });
+  Runner* runner = jobs_ =
+      Add("job-controller", [this, first_list](const std::string& key) -> Plan {
+        client::Informer& pods = informers_.Of<corev1::Pod>();
+        if (absl::StartsWith(key, kPodKey)) {
+          const api::ObjectPtr pod = pods.Get(key.substr(sizeof(kPodKey) - 1));
+          return pod == nullptr || JobExistsFor(*pod, informers_) ? Plan()
+                                                                  : ReconcileUntrackedPod(pod);
+        }
+        const api::ObjectPtr job = informers_.Of<batchv1::Job>().Get(key);
+        if (job == nullptr) return {};
+        JobObserved observed = *first_list;
+        observed.job = job;
+        observed.pods = Controlled(pods, job->meta().uid());
+        observed.now = executor_->clock().Now();
+        observed.strays = pods.Uncontrolled(job->meta().namespace_());
+        const auto lost = lost_failures_.find(job->meta().uid());
+        if (lost != lost_failures_.end()) observed.lost_failures = lost->second;
+        observed.room = jobs_->RoomFor(key);
+        return ReconcileJob(observed);
+      });
   runner->SetPause(absl::Seconds(1));
   OnStrays<batchv1::Job>(api::ResourceOf<corev1::Pod>(), runner);
   OnOwn(api::ResourceOf<batchv1::Job>(), runner);

@@ -72,13 +72,15 @@ int64_t DroppedBytes(const std::string& path) {
   return file >> out ? out : 0;
 }
 
-std::vector<UniqueFd> OpenLog(const std::string& path) {
+std::vector<UniqueFd> OpenLog(const std::string& path, absl::Status* error) {
   std::vector<UniqueFd> out;
   std::set<ino_t> seen;  // A file that is renamed meanwhile would be met twice.
   // One name is missing while the shim renames the files.
   for (int number = 0, missing = 0; missing < 2; ++number) {
     const std::string name = number == 0 ? path : Rotated(path, number);
     UniqueFd fd(open(name.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!fd.valid() && errno != ENOENT && errno != ENOTDIR && error != nullptr)
+      *error = ErrnoStatus(errno, name);
     struct stat info;
     missing = fd.valid() && fstat(fd.get(), &info) == 0 ? 0 : missing + 1;
     if (missing == 0 && seen.insert(info.st_ino).second) out.push_back(std::move(fd));

@@ -29,8 +29,9 @@ bool ParseLogLine(absl::string_view line, LogLine* out);
 // How many bytes a client would have seen of what was dropped by rotation.
 int64_t DroppedBytes(const std::string& path);
 
-// The files of a log, opened, the oldest first. Empty if there is no log.
-std::vector<UniqueFd> OpenLog(const std::string& path);
+// The files of a log, opened, the oldest first. Empty if there is no log. A file that exists
+// and cannot be opened sets `*error`.
+std::vector<UniqueFd> OpenLog(const std::string& path, absl::Status* error = nullptr);
 
 // Drops what comes before the last `lines` lines: whole files from the list, and of the first that
 // stays its beginning (its offset is set).

@@ -29,6 +29,25 @@ constexpr size_t kMostOnTheWay = 1 << 20;
 // How long a followed log stays open for a status that cannot be written.
 constexpr absl::Duration kLongestWaitForStatus = absl::Seconds(10);
 
+constexpr absl::Duration kLongestWaitForPods = absl::Seconds(10);
+
+// Returns a line for each loss in the log of an exited container, other than by rotation.
+std::string DescribeLogLosses(const runtime::ContainerState& state, const std::string& path) {
+  if (state.phase != runtime::ContainerPhase::kExited || state.reason == "StartError") return "";
+  std::string lines;
+  if (state.unlogged_bytes > 0) {
+    absl::StrAppend(&lines, "skiff: the node could not write ", state.unlogged_bytes,
+                    " bytes of stdout and stderr to the log; its disk may have been full\n");
+  }
+  struct stat info {};
+  if (stat(path.c_str(), &info) != 0 || info.st_size < state.log_file_bytes) {
+    lines += "skiff: the log file was removed or truncated after the command ended\n";
+  } else if (state.stop_cause == runtime::StopCause::kUnrecorded) {
+    lines += "skiff: the node stopped abruptly, so the end of the log may be missing\n";
+  }
+  return lines;
+}
+
 // Clients read the pod's status when a followed log ends, so the log ends only after that status
 // has the container's exit.
 bool AwaitsExitStatus(const PodRecord& pod, const std::string& container, int attempt) {
@@ -61,11 +80,13 @@ class Follower : public std::enable_shared_from_this<Follower> {
         reply_on_(reply_on),
         sink_(std::move(sink)) {}
 
-  void Begin(bool ended) {
+  void Begin(bool ended, const std::string& losses) {
     // What was dropped of the log is behind every offset of it.
     skipped_ = position_ = DroppedBytes(path_);
-    ReportDroppedBytes();
-    for (UniqueFd& file : OpenFiles()) files_.push_back(std::move(file));
+    absl::Status error;
+    for (UniqueFd& file : OpenFiles(&error)) files_.push_back(std::move(file));
+    if (!error.ok()) return Finish(absl::UnavailableError(error.message()));
+    ReportLosses(losses);
     complete_ = !options_.follow || ended || uv_loop_ == nullptr;
     Read();
     if (complete_ || finished_) return;
@@ -123,13 +144,14 @@ class Follower : public std::enable_shared_from_this<Follower> {
  private:
   // Tells a reader of all of stderr, such as the result of a Job, that the log is incomplete. Other
   // readers get the container's bytes alone, because they may resume at an offset.
-  void ReportDroppedBytes() {
-    if (skipped_ == 0 || !options_.omit_stdout || options_.omit_stderr || options_.follow ||
+  void ReportLosses(const std::string& losses) {
+    if (!options_.omit_stdout || options_.omit_stderr || options_.follow ||
         options_.offset_bytes > 0 || options_.tail_lines || options_.since) {
       return;
     }
+    if (skipped_ == 0) return Emit(losses);
     Emit(absl::StrCat("skiff: log rotation dropped the first ", skipped_,
-                      " bytes of stdout and stderr\n"));
+                      " bytes of stdout and stderr\n", losses));
   }
 
   // Adds a line for the files that rotation has deleted before they were opened. The next file
@@ -154,8 +176,8 @@ class Follower : public std::enable_shared_from_this<Follower> {
                       exact ? "" : "up to ", lost, " bytes of stdout and stderr here\n"));
   }
 
-  std::vector<UniqueFd> OpenFiles() const {
-    std::vector<UniqueFd> out = OpenLog(path_);
+  std::vector<UniqueFd> OpenFiles(absl::Status* error) const {
+    std::vector<UniqueFd> out = OpenLog(path_, error);
     if (options_.tail_lines) SkipToTail(*options_.tail_lines, &out);
     return out;
   }
@@ -207,7 +229,8 @@ class Follower : public std::enable_shared_from_this<Follower> {
     while (!finished_) {
       if (IsHeld()) return false;
       const ssize_t n = read(file, buffer.data(), buffer.size());
-      if (n <= 0) return true;
+      if (n < 0) Finish(absl::UnavailableError(ErrnoStatus(errno, path_).message()));
+      if (n <= 0) return n == 0;
       pending_.append(buffer.data(), static_cast<size_t>(n));
       std::string out;
       size_t begin = 0;
@@ -324,13 +347,25 @@ std::string WhyWaiting(const corev1::ContainerStatus* reported) {
 
 }  // namespace
 
+void ContainerLogs::AfterPodList(absl::Duration patience, Executor::Task task) {
+  constexpr absl::Duration kPoll = absl::Milliseconds(5);
+  node_.loop->Post([=, this, alive = node_.alive, task = std::move(task)]() mutable {
+    if (!*alive || !node_.running || pods_informer_.synced() || uv_loop_ == nullptr ||
+        patience < kPoll) {
+      return std::move(task)();
+    }
+    node_.loop->PostAfter(kPoll, [=, this, task = std::move(task)]() mutable {
+      *alive ? AfterPodList(patience - kPoll, std::move(task)) : std::move(task)();
+    });
+  });
+}
+
 void ContainerLogs::Stream(
     const std::string& pod_namespace, const std::string& pod_name, client::LogOptions options,
     Executor* reply_on, client::LogSink sink,
     absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<client::LogStream>>) &&> started) {
-  node_.loop->Post([this, alive = node_.alive, key = absl::StrCat(pod_namespace, "/", pod_name),
-                    options, reply_on, sink = std::move(sink),
-                    started = std::move(started)]() mutable {
+  auto open = [this, alive = node_.alive, key = absl::StrCat(pod_namespace, "/", pod_name), options,
+               reply_on, sink = std::move(sink), started = std::move(started)]() mutable {
     const auto answer = [&](absl::StatusOr<std::unique_ptr<client::LogStream>> result) {
       reply_on->Post([started = std::move(started), result = std::move(result)]() mutable {
         std::move(started)(std::move(result));
@@ -339,6 +374,9 @@ void ContainerLogs::Stream(
     if (!*alive) return answer(absl::UnavailableError("the node is stopping"));
     const api::ObjectPtr object = pods_informer_.Get(key);
     const PodRecordPtr pod = object == nullptr ? nullptr : node_.Find(object->meta().uid());
+    if (pod == nullptr && !pods_informer_.current()) {
+      return answer(absl::UnavailableError("the node has not listed its pods yet"));
+    }
     if (pod == nullptr) {
       return answer(absl::NotFoundError(absl::StrCat("pod ", key, " is not on this node")));
     }
@@ -374,7 +412,8 @@ void ContainerLogs::Stream(
     auto follower =
         std::make_shared<Follower>(node_.loop, uv_loop_, path, options, reply_on, std::move(sink));
     answer(std::make_unique<FollowerHandle>(node_.loop, follower));
-    follower->Begin(ended);
+    const bool has_record = pod->runtime->HasShims() && attempt == state->attempt;
+    follower->Begin(ended, has_record ? DescribeLogLosses(*state, path) : "");
     if (!ended && options.follow) {
       followers_[object->meta().uid()].push_back(
           {options.container, attempt, [weak = std::weak_ptr<Follower>(follower)] {
@@ -382,7 +421,8 @@ void ContainerLogs::Stream(
            }});
       EndFollowers(object->meta().uid(), *pod);
     }
-  });
+  };
+  AfterPodList(kLongestWaitForPods, std::move(open));
 }
 
 // Shims before version 5 do not rotate logs themselves.

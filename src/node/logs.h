@@ -33,6 +33,9 @@ class ContainerLogs {
   void EndFollowers(const std::string& uid, const PodRecord& pod);
 
  private:
+  // Runs `task` on the loop once the node knows its pods, or has waited `patience` for them.
+  void AfterPodList(absl::Duration patience, Executor::Task task);
+
   struct LogFollower {
     std::string container;
     int attempt;

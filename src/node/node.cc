@@ -24,6 +24,7 @@
 #include "node/pod_start_queue.h"
 #include "node/resize.h"
 #include "node/run_files.h"
+#include "node/shim_limits.h"
 #include "node/storage_references.h"
 #include "node/storage_volumes.h"
 #include "node/volumes.h"
@@ -33,18 +34,6 @@ namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
 constexpr absl::Duration kStateRetry = absl::Seconds(1);
-
-// A pod that is stopped before its status shows a start runs again when Skiff restarts. Stored
-// outputs are immutable, so those of the interrupted run would pass for those of the next.
-bool MayRunAgain(const corev1::Pod& pod) {
-  const auto* status = api::FindContainerStatus(pod, pod.spec().containers(0).name());
-  return status == nullptr || (!status->state().has_running() && !status->state().has_terminated());
-}
-
-bool StoresOutputsNow(const PodRecord& pod, const PodShutdown& shutdown) {
-  return AwaitsRunOutputs(pod) &&
-         !(shutdown.Controls(pod) && MayRunAgain(pod.object->As<corev1::Pod>()));
-}
 
 void BeginEndingPod(const NodeContext& node, absl::Time now, PodRecord& pod) {
   pod.memory.ending_since = now;
@@ -534,7 +523,10 @@ void Node::Sync(const std::string& uid) {
     if (csi_ != nullptr && csi_->Holds(uid)) return;
     return pod_status_.DeleteObject(uid);
   }
-  if (StoresOutputsNow(*pod, shutdown_)) return StoreRunOutputs(context_, uid);
+  if (AwaitsRunOutputs(*pod)) {
+    if (!MustReportRunStart(*pod)) return StoreRunOutputs(context_, uid);
+    if (!shutdown_.Controls(*pod)) return pod_status_.Write(uid);
+  }
   if (shutdown_.Controls(*pod)) {
     pod_status_.CancelDelay(*pod);
     return Act(uid, shutdown_.Plan(uid, *pod));
@@ -558,9 +550,8 @@ void Node::Sync(const std::string& uid) {
     pod->wake =
         loop_->PostByWallClock(plan.wake_at + absl::Milliseconds(1), [this, uid] { Sync(uid); });
   }
-  // Nothing of it is here any more: only the API must still hear so.
-  if (plan.action == PodPlan::Action::kRemove && pod->removed) return pod_status_.DeleteObject(uid);
   if (plan.action != PodPlan::Action::kNone) return Act(uid, plan);
+  if (UpdateShimDeadline(context_, uid, *pod)) return;
   if (pod->stale_volumes && pod->state && pod->state->alive) volumes_.Refresh(uid);
 }
 

@@ -60,6 +60,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   // Stop without waiting, for many nodes at once: call Halt, then wait until HasActions is false.
   // Pods stay as they are. On the loop.
   void Halt();
+  bool HasListedPods() const { return pods_informer_.synced(); }
   bool HasActions() const { return actions_ > 0; }
 
   // Nothing is left to do now: its views are complete, no action and no write is under way. On the

@@ -22,6 +22,7 @@
 #include "node/pod_token.h"
 #include "node/resize.h"
 #include "node/run_files.h"
+#include "node/shim_limits.h"
 #include "node/storage_references.h"
 #include "node/volumes.h"
 #include "runtime/file_tree.h"
@@ -126,7 +127,6 @@ void Node::PreStop(const std::string& uid, const PodPlan& plan) {
 // SIGTERM, or SIGKILL.
 void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
   const PodPtr pod = Find(uid);
-  const ContainerPtr container = FindSpec(pod->object->As<corev1::Pod>(), plan.container);
   Stopping(uid, plan.container, plan.grace_seconds,
            absl::StrCat("Stopping container ", plan.container));
   ContainerStop& stop = pod->memory.stops[plan.container];
@@ -150,16 +150,7 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
         retry_on_failure);
   }
   stop.term_sent = loop_->clock().Now();
-  std::string stop_signal = container == nullptr ? "" : container->lifecycle().stop_signal();
-  if (stop_signal.empty()) {
-    stop_signal = api::PodAnnotation(pod->object->As<corev1::Pod>(), api::kStopSignalAnnotation);
-  }
-  RunAction(
-      uid,
-      [runtime, uid, stop_signal, name = plan.container] {
-        return SendStopSignal(runtime, uid, name, stop_signal);
-      },
-      retry_on_failure);
+  RunAction(uid, StopSignalCall(*pod, plan), retry_on_failure);
 }
 
 // Runs beside the pod's other actions.
@@ -435,10 +426,11 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
     now->busy = false;
     return Look(uid);
   }
+  const absl::Time deadline = ShimDeadlineOf(object->As<corev1::Pod>(), now->reporting.start_time);
   RunAction(
       uid,
-      [runtime, object, plan, places, references, uid, options = &options_, puller = PullerOf(*now),
-       add_plugin_devices = devices_.EditFor(uid, plan.container),
+      [runtime, object, plan, deadline, places, references, uid, options = &options_,
+       puller = PullerOf(*now), add_plugin_devices = devices_.EditFor(uid, plan.container),
        check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
@@ -463,12 +455,14 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
             AssignDevices(options->devices, places.volumes_dir, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(add_plugin_devices(&*spec));
         SKIFF_RETURN_IF_ERROR(StageRunFiles(typed, places, references, &*spec));
+        spec->limits = ShimLimitsOf(typed, *container, deadline);
         return runtime->StartContainer(uid, *spec).status();
       },
-      [this, uid, plan, object](const absl::Status& status) {
+      [this, uid, plan, object, deadline](const absl::Status& status) {
         const ContainerPtr container = FindSpec(object->As<corev1::Pod>(), plan.container);
         if (status.ok() && container != nullptr) {
           Find(uid)->memory.resize.given[plan.container] = container->resources();
+          Find(uid)->memory.shim_deadline = deadline;
         }
         OnStartResult(uid, plan, status);
       });

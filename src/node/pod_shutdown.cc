@@ -15,6 +15,18 @@ bool HasRealContainers(const PodRecord& pod) {
   return pod.object != nullptr && pod.runtime != nullptr && pod.runtime->RunsProcesses();
 }
 
+// How long the shutdown waits for the statuses of pods that have finished.
+constexpr absl::Duration kLastStatusWait = absl::Seconds(3);
+
+// Such a pod is reported and released as usual, so that its result and its logs are kept.
+bool FinishedByItself(const PodRecord& pod) {
+  const auto& typed = pod.object->As<corev1::Pod>();
+  bool failed = false;
+  return !AnyRunning(pod.state) &&
+         (IsTerminal(typed) ||
+          (!pod.memory.ending_since && IsFinished(typed, pod.state, pod.memory, &failed)));
+}
+
 }  // namespace
 
 void PodShutdown::Begin() {
@@ -27,7 +39,8 @@ void PodShutdown::Begin() {
 }
 
 bool PodShutdown::Controls(const PodRecord& pod) const {
-  return began_ && HasRealContainers(pod) && !pod.object->meta().has_deletion_timestamp();
+  return began_ && HasRealContainers(pod) && !pod.object->meta().has_deletion_timestamp() &&
+         !FinishedByItself(pod);
 }
 
 PodPlan PodShutdown::Plan(const std::string& uid, PodRecord& pod) const {
@@ -48,8 +61,9 @@ std::vector<StoppingPod> PodShutdown::Pending() const {
   for (const std::string& uid : uids_) {
     const PodRecordPtr pod = node_.Find(uid);
     if (pod == nullptr || pod->object == nullptr) continue;
+    const bool reports = pod->reporting.writing && waited < kLastStatusWait;
     // An action that is in progress may be starting a container.
-    if (!AnyRunning(pod->state) && (!pod->busy || pod->paused)) continue;
+    if (!AnyRunning(pod->state) && (!pod->busy || pod->paused) && !reports) continue;
     const absl::Duration left =
         absl::Seconds(GraceSecondsOf(pod->object->As<corev1::Pod>())) - waited;
     if (left < -kShutdownSlack) continue;

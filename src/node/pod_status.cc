@@ -257,6 +257,30 @@ void SetCondition(const corev1::Pod& pod, const std::string& type, bool holds,
   }
 }
 
+// Returns when the pod's work ended, which may be long before a kubelet sees it, or else `now`.
+absl::Time EndOfWork(const corev1::Pod& pod, const StatusInputs& inputs) {
+  bool failed = false;
+  if (!inputs.state || !IsFinished(pod, inputs.state, *inputs.memory, &failed)) return inputs.now;
+  absl::Time end = absl::InfinitePast();
+  for (const runtime::ContainerState& container : inputs.state->containers) {
+    const ContainerPtr spec = FindSpec(pod, container.name);
+    if (spec != nullptr && spec->restart_policy() != "Always") {
+      end = std::max(end, container.finished_at);
+    }
+  }
+  return end == absl::InfinitePast() ? inputs.now : end;
+}
+
+// Ends a pod by its exit codes, unless it was interrupted.
+void SetFinalPhase(const corev1::Pod& pod, const StatusInputs& inputs, bool failed,
+                   corev1::PodStatus* out) {
+  const std::optional<Refusal> interruption = InterruptionOf(pod, inputs.state);
+  out->set_phase(failed || interruption ? "Failed" : "Succeeded");
+  if (!interruption) return;
+  out->set_reason(interruption->reason);
+  out->set_message(interruption->message);
+}
+
 // A phase that is final is not said before everything has stopped: who hears it may start another
 // pod in this one's place.
 void SetPhase(const corev1::Pod& pod, const StatusInputs& inputs, bool works,
@@ -278,7 +302,7 @@ void SetPhase(const corev1::Pod& pod, const StatusInputs& inputs, bool works,
     const bool well = std::all_of(ends.begin(), ends.end(), [](const auto& status) {
       return status.state().has_terminated() && status.state().terminated().exit_code() == 0;
     });
-    out->set_phase(well ? "Succeeded" : "Failed");
+    SetFinalPhase(pod, inputs, !well, out);
   } else if (inputs.memory->eviction) {
     out->set_phase("Failed");
     out->set_reason("Evicted");
@@ -288,12 +312,12 @@ void SetPhase(const corev1::Pod& pod, const StatusInputs& inputs, bool works,
     out->set_phase("Failed");
     out->set_reason(refusal->reason);
     out->set_message(absl::StrCat("Pod was rejected: ", refusal->message));
-  } else if (DeadlineExceeded(pod, inputs.now)) {
+  } else if (DeadlineExceeded(pod, inputs.now) && DeadlineExceeded(pod, EndOfWork(pod, inputs))) {
     out->set_phase("Failed");
     out->set_reason("DeadlineExceeded");
     out->set_message("Pod was active on the node longer than the specified deadline");
   } else if (IsFinished(pod, inputs.state, *inputs.memory, &failed)) {
-    out->set_phase(failed ? "Failed" : "Succeeded");
+    SetFinalPhase(pod, inputs, failed, out);
   } else {
     out->set_phase(works ? "Running" : "Pending");
   }

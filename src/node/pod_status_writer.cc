@@ -85,6 +85,14 @@ corev1::PodStatus MakeStatusAfterReplacements(PodRecord& pod, const StatusInputs
   return MakeStatus(with_exits, inputs);
 }
 
+runtime::PodState BeforeMainExit(const corev1::Pod& pod, runtime::PodState state) {
+  for (runtime::ContainerState& each : state.containers) {
+    if (each.name == pod.spec().containers(0).name())
+      each.phase = runtime::ContainerPhase::kRunning;
+  }
+  return state;
+}
+
 }  // namespace
 
 void PodStatusWriter::DeleteObject(const std::string& uid) {
@@ -116,7 +124,9 @@ void PodStatusWriter::DeleteObject(const std::string& uid) {
 
 void PodStatusWriter::Write(const std::string& uid) {
   const PodRecordPtr pod = node_.Find(uid);
-  if (pod->object == nullptr || pod->gone || AwaitsRunOutputs(*pod)) return;
+  if (pod->object == nullptr || pod->gone) return;
+  const bool withholds_exit = AwaitsRunOutputs(*pod);
+  if (withholds_exit && !MustReportRunStart(*pod)) return;
   const auto& typed = pod->object->As<corev1::Pod>();
   // The next container does not wait for a write in flight, so an exit must be noted now.
   const auto is_replaced = [&pod](const auto& container) {
@@ -124,7 +134,7 @@ void PodStatusWriter::Write(const std::string& uid) {
   };
   if (pod->reporting.writing && absl::c_none_of(typed.spec().containers(), is_replaced)) return;
   StatusInputs inputs;
-  inputs.state = pod->state;
+  inputs.state = withholds_exit ? BeforeMainExit(typed, *pod->state) : pod->state;
   inputs.memory = &pod->memory;
   inputs.ready = pod->ready;
   inputs.pod_ip = pod->ip;

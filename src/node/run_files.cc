@@ -7,6 +7,8 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "api/containers.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "client/run_protocol.h"
@@ -74,8 +76,8 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
         uid_(uid),
         object_(pod.object),
         dir_(RunFilesDir(node.workers.PlacesOf(uid, pod))),
-        ended_(FindContainer(pod.state, pod.object->As<corev1::Pod>().spec().containers(0).name())
-                   ->finished_at) {}
+        main_(
+            *FindContainer(pod.state, pod.object->As<corev1::Pod>().spec().containers(0).name())) {}
 
   void Collect() {
     const auto self = shared_from_this();
@@ -85,13 +87,27 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
   }
 
  private:
+  absl::StatusOr<std::vector<runtime::OutputFile>> ReadFiles(
+      const std::vector<std::string>& paths) const {
+    if (main_.stop_cause == runtime::StopCause::kUnrecorded ||
+        main_.stop_cause == runtime::StopCause::kHostShutdown) {
+      std::vector<runtime::OutputFile> lost;
+      for (const std::string& path : paths) {
+        lost.push_back({std::string(absl::StripSuffix(path, "/")), "",
+                        "the command was interrupted when its node stopped"});
+      }
+      return lost;
+    }
+    if (main_.reason != "StartError") SKIFF_RETURN_IF_ERROR(runtime::CheckOutputsSurvived(dir_));
+    return runtime::ReadOutputs(dir_, paths, client::kMaxRunBytes, client::kMaxRunFiles);
+  }
+
   absl::Status ReadParts() {
     if (client::JobOwnerOf(object_->meta()) == nullptr) {
       return absl::InvalidArgumentError("the pod belongs to no Job");
     }
     SKIFF_ASSIGN_OR_RETURN(const auto paths, client::RunOutputPaths(object_->meta()));
-    SKIFF_ASSIGN_OR_RETURN(
-        auto files, runtime::ReadOutputs(dir_, paths, client::kMaxRunBytes, client::kMaxRunFiles));
+    SKIFF_ASSIGN_OR_RETURN(auto files, ReadFiles(paths));
     std::vector<client::BundleEntry> entries;
     entries.reserve(files.size());
     for (runtime::OutputFile& file : files) {
@@ -111,7 +127,7 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
     auto& annotations = *meta->mutable_annotations();
     annotations[client::kRunPodAnnotation] = object_->meta().name();
     annotations[client::kRunPartsAnnotation] = absl::StrCat(parts_.size());
-    annotations[client::kRunEndedAnnotation] = absl::StrCat(absl::ToUnixNanos(ended_));
+    annotations[client::kRunEndedAnnotation] = absl::StrCat(absl::ToUnixNanos(main_.finished_at));
     metav1::OwnerReference* owner = meta->add_owner_references();
     *owner = job;
     owner->clear_controller();
@@ -173,7 +189,7 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
   const std::string uid_;
   const api::ObjectPtr object_;
   const std::string dir_;
-  const absl::Time ended_;
+  const runtime::ContainerState main_;
   std::vector<std::string> parts_;
   size_t stored_ = 0;
   int failures_ = 0;
@@ -228,6 +244,13 @@ bool AwaitsRunOutputs(const PodRecord& pod) {
   const runtime::ContainerState* main = FindContainer(pod.state, typed.spec().containers(0).name());
   return main != nullptr && main->phase == runtime::ContainerPhase::kExited && !IsTerminal(typed) &&
          pod.runtime->HasShims();
+}
+
+bool MustReportRunStart(const PodRecord& pod) {
+  if (pod.object->meta().has_deletion_timestamp()) return false;
+  const auto& typed = pod.object->As<corev1::Pod>();
+  const auto* status = api::FindContainerStatus(typed, typed.spec().containers(0).name());
+  return status == nullptr || status->container_id().empty();
 }
 
 void StoreRunOutputs(const NodeContext& node, const std::string& uid) {

@@ -22,6 +22,11 @@ absl::Status StageRunFiles(const corev1::Pod& pod, const PodPlaces& places,
 // Returns whether the container has ended and its outputs are not stored yet.
 bool AwaitsRunOutputs(const PodRecord& pod);
 
+// Returns whether the status of such a pod must first show that the container started. Otherwise
+// the pod runs again if the node loses its records, and since stored outputs are immutable, those
+// of the first run would pass for those of the second.
+bool MustReportRunStart(const PodRecord& pod);
+
 // Stores the outputs, and then syncs the pod, which is busy meanwhile. Call on the node's loop.
 void StoreRunOutputs(const NodeContext& node, const std::string& uid);
 

@@ -1,10 +1,10 @@
 #include "node/run_pod.h"
 
 #include "absl/strings/str_cat.h"
+#include "api/pod_resources.h"
 #include "client/run_protocol.h"
 
 namespace skiff::node {
-namespace {
 
 absl::Duration RunTimeLimit(const corev1::Pod& pod) {
   const auto& annotations = pod.metadata().annotations();
@@ -13,8 +13,6 @@ absl::Duration RunTimeLimit(const corev1::Pod& pod) {
   const bool given = found != annotations.end() && absl::ParseDuration(found->second, &limit);
   return given ? limit : absl::InfiniteDuration();
 }
-
-}  // namespace
 
 absl::Time RunDeadline(const corev1::Pod& pod, const std::optional<runtime::PodState>& state) {
   if (!client::IsRunPod(pod.metadata())) return absl::InfiniteFuture();
@@ -50,6 +48,35 @@ std::optional<Refusal> RunFailure(const corev1::Pod& pod,
   if (end - main->started_at < limit) return std::nullopt;
   return Refusal{client::kRunTimeoutReason,
                  "the command ran longer than its limit of " + absl::FormatDuration(limit)};
+}
+
+std::optional<Refusal> InterruptionOf(const corev1::Pod& pod,
+                                      const std::optional<runtime::PodState>& state) {
+  using runtime::StopCause;
+  for (const corev1::Container& container : pod.spec().containers()) {
+    const runtime::ContainerState* found = FindContainer(state, container.name());
+    const StopCause cause = found == nullptr ? StopCause::kNone : found->stop_cause;
+    if (cause == StopCause::kTimeLimit) {
+      return Refusal{"DeadlineExceeded",
+                     "Pod was active on the node longer than the specified deadline"};
+    }
+    if (cause == StopCause::kHostShutdown) {
+      return Refusal{client::kRunPodLostReason,
+                     "the command was interrupted by the shutdown of its node"};
+    }
+    if (cause == StopCause::kNone || !client::IsRunPod(pod.metadata())) continue;
+    if (cause == StopCause::kDiskLimit) {
+      return Refusal{
+          "Evicted",
+          absl::StrCat("Pod ephemeral local storage usage exceeds the total limit of containers ",
+                       api::PodLimits(pod.spec())["ephemeral-storage"].ToString(), ". ")};
+    }
+    if (found->oom_killed) continue;
+    return Refusal{client::kRunPodLostReason,
+                   "the command was interrupted, as happens when its pod is deleted or its node "
+                   "stops or reboots"};
+  }
+  return std::nullopt;
 }
 
 bool IsPermanentPullError(const absl::Status& error) {

@@ -105,6 +105,25 @@ struct ContainerFiles {
   std::vector<std::string> outputs;  // Directories are created up to the last slash of each.
 };
 
+// The limits that a pod's shim enforces, so that they hold while no kubelet runs.
+struct ShimLimits {
+  absl::Duration run_time = absl::InfiniteDuration();  // From the container's start.
+  absl::Time pod_deadline = absl::InfiniteFuture();    // As for SetPodDeadline.
+  int64_t disk_bytes = 0;   // Of the container's own files; 0 for no limit.
+  std::string stop_signal;  // Empty: the image's, or SIGTERM.
+  absl::Duration grace;     // Between that signal and SIGKILL.
+};
+
+// Why a container did not end by itself, as far as its shim knows. Exit records store the numbers.
+enum class StopCause {
+  kNone = 0,
+  kRequested = 1,
+  kTimeLimit = 2,
+  kDiskLimit = 3,
+  kHostShutdown = 4,
+  kUnrecorded = 5,  // There is no exit record, as after a power cut.
+};
+
 struct ContainerSpec {
   std::string name;
   int attempt = 0;                   // 0, 1, 2 … with each restart.
@@ -142,6 +161,7 @@ struct ContainerSpec {
   std::vector<Device> devices;    // Only `linux/` uses them.
   ContainerFiles files;           // Only runtimes with shims use them.
   std::vector<OciHook> hooks;     // Only `linux/` runs them.
+  ShimLimits limits;
 };
 
 enum class ContainerPhase { kCreated, kRunning, kExited };
@@ -169,6 +189,10 @@ struct ContainerState {
   std::string image_id;  // "REPOSITORY@DIGEST" of what it runs, or else the image's ID.
   std::string id;        // "<runtime>://<64 hex digits>", stable for this attempt.
   std::optional<ContainerUser> user;  // Nothing if that was not written down.
+  // The rest is known after the exit, from shims of version 7 or later.
+  StopCause stop_cause = StopCause::kNone;
+  int64_t unlogged_bytes = 0;  // Output that could not be written to the log.
+  int64_t log_file_bytes = 0;  // The size of the newest log file at the exit.
 };
 
 struct PodState {
@@ -244,6 +268,18 @@ class Runtime {
   // Sends a signal to the container's first process. kNotFound if it is not running.
   virtual absl::Status SignalContainer(const std::string& pod_uid, const std::string& container,
                                        int signal) = 0;
+
+  // Makes the shim send the container's stop signal, unless it has done so, and SIGKILL after
+  // `grace`. kNotFound: it is not running; kUnimplemented: there is no shim, or an older one.
+  virtual absl::Status StopThroughShim(const std::string& /*pod_uid*/,
+                                       const std::string& /*container*/, StopCause /*cause*/,
+                                       absl::Duration /*grace*/) {
+    return absl::UnimplementedError("pods of this runtime have no shim");
+  }
+  // Replaces the time at which the shim stops all containers. kUnimplemented: as above.
+  virtual absl::Status SetPodDeadline(const std::string& /*pod_uid*/, absl::Time /*deadline*/) {
+    return absl::UnimplementedError("pods of this runtime have no shim");
+  }
 
   // Returns the StopSignal of the image that the container runs, or nothing if it names none.
   virtual std::optional<int> ImageStopSignal(const std::string& /*pod_uid*/,

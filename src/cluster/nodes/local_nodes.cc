@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "base/fnv1a.h"
 #include "base/ip_address.h"
+#include "base/notification.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
 #include "cluster/nodes/images.h"
@@ -290,7 +291,25 @@ void LocalNodes::HaltAll() {
   }
 }
 
+// Just after a start, a node cannot tell finished pods from those that it has to stop. The wait is
+// short, because a worker may be cut off from its servers.
+void LocalNodes::AwaitPodLists() {
+  if (loop_->uv() == nullptr || !IsReal(options_.runtime)) return;
+  for (int round = 0; round < 200; ++round) {
+    bool listed = true;
+    Notification checked;
+    loop_->Post([&] {
+      for (const One& one : nodes_) listed &= one.node == nullptr || one.node->HasListedPods();
+      if (listed) return checked.Notify();
+      loop_->PostAfter(absl::Milliseconds(10), [&] { checked.Notify(); });
+    });
+    checked.WaitForNotification();
+    if (listed) return;
+  }
+}
+
 absl::Status LocalNodes::StopPods(absl::Duration timeout) {
+  if (!stop_wait_.begun()) AwaitPodLists();
   return stop_wait_.Wait(timeout, [this] {
     std::vector<node::StoppingPod> pending;
     if (loop_->uv() == nullptr || options_.lightweight) return pending;

@@ -151,6 +151,8 @@ class LocalNodes final : public client::NodeDirectory {
   void Resume(const std::vector<State>& states);
 
  private:
+  void AwaitPodLists();
+
   struct One {
     std::string name;
     int kubelet_port = 0;

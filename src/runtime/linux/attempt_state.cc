@@ -50,9 +50,13 @@ bool ParseRunRecord(const std::string& text, ContainerState* state) {
 
 bool ParseExitRecord(const std::string& text, ContainerState* state) {
   int64_t nanos = 0;
-  if (sscanf(text.c_str(), "%d %d %ld", &state->exit_code, &state->signal, &nanos) != 3) {
+  int cause = 0;
+  // Shims before version 7 write three fields.
+  if (sscanf(text.c_str(), "%d %d %ld %d %ld %ld", &state->exit_code, &state->signal, &nanos,
+             &cause, &state->unlogged_bytes, &state->log_file_bytes) < 3) {
     return false;
   }
+  state->stop_cause = static_cast<StopCause>(cause);
   state->finished_at = absl::FromUnixNanos(nanos);
   state->phase = ContainerPhase::kExited;
   return true;
@@ -90,6 +94,7 @@ void MarkKilled(const std::string& base, ContainerState* state) {
   state->phase = ContainerPhase::kExited;
   state->exit_code = kKilledExitCode;
   state->signal = SIGKILL;
+  state->stop_cause = StopCause::kUnrecorded;
   state->finished_at = state->started_at;
 }
 

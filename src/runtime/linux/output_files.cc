@@ -38,6 +38,22 @@ UniqueFd OpenWithoutLinks(int dir, const std::string& path, int flags) {
   return UniqueFd(static_cast<int>(syscall(SYS_openat2, dir, path.c_str(), &how, sizeof how)));
 }
 
+// Empty if the kernel does not tell it.
+const std::string& CurrentBootId() {
+  static const auto* const kId =
+      new std::string(ReadFileContents("/proc/sys/kernel/random/boot_id").value_or(""));
+  return *kId;
+}
+
+// Returns the directory, the flag `on_host`, the working directory and the boot ID, or empty texts.
+absl::StatusOr<std::vector<std::string>> ReadOutputRoot(const std::string& files_dir) {
+  const auto record = ReadFileContents(files_dir + kOutputRootRecord);
+  if (!record.ok() && !absl::IsNotFound(record.status())) return record.status();
+  std::vector<std::string> fields = absl::StrSplit(record.value_or(""), '\0');
+  fields.resize(4);
+  return fields;
+}
+
 class OutputReader {
  public:
   OutputReader(int64_t max_bytes, size_t max_files, bool on_host)
@@ -161,16 +177,27 @@ std::string ContainerPath(const std::string& cwd, const std::string& path) {
 absl::Status RecordOutputRoot(const std::string& files_dir, const OutputRoot& root) {
   const absl::string_view separator("\0", 1);
   return WriteRecord(files_dir + kOutputRootRecord,
-                     absl::StrCat(root.dir, separator, root.on_host, separator, root.cwd));
+                     absl::StrCat(root.dir, separator, root.on_host, separator, root.cwd, separator,
+                                  CurrentBootId()));
+}
+
+absl::Status CheckOutputsSurvived(const std::string& files_dir) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> fields, ReadOutputRoot(files_dir));
+  const std::string& root = fields[0];
+  if (access(root.c_str(), F_OK) != 0 && errno == ENOENT) {
+    return absl::NotFoundError("the container's files are no longer on the node");
+  }
+  const bool rebooted =
+      !fields[3].empty() && !CurrentBootId().empty() && fields[3] != CurrentBootId();
+  const std::string marker = root.substr(0, root.rfind('/')) + "/synced";
+  if (!rebooted || access(marker.c_str(), F_OK) == 0) return absl::OkStatus();
+  return absl::NotFoundError("the node rebooted before the container's files were synced");
 }
 
 absl::StatusOr<std::vector<OutputFile>> ReadOutputs(const std::string& files_dir,
                                                     const std::vector<std::string>& paths,
                                                     int64_t max_bytes, size_t max_files) {
-  const auto record = ReadFileContents(files_dir + kOutputRootRecord);
-  if (!record.ok() && !absl::IsNotFound(record.status())) return record.status();
-  std::vector<std::string> fields = absl::StrSplit(record.value_or(""), '\0');
-  fields.resize(3);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> fields, ReadOutputRoot(files_dir));
   OutputReader reader(max_bytes, max_files, /*on_host=*/fields[1] != "0");
   std::vector<OutputFile> missing;
   SKIFF_RETURN_IF_ERROR(AsFileOwner([&]() -> absl::Status {

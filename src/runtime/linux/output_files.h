@@ -25,6 +25,10 @@ struct OutputRoot {
 // Writes a record into `files_dir` (ContainerFiles::dir), for ReadOutputs.
 absl::Status RecordOutputRoot(const std::string& files_dir, const OutputRoot& root);
 
+// Checks that the files of a container that has run are as it left them. kNotFound: they are gone,
+// or the host rebooted before they were synced. Other errors are worth a retry.
+absl::Status CheckOutputsSurvived(const std::string& files_dir);
+
 struct OutputFile {
   std::string path;  // As it was asked for; for a file in a directory, with the rest appended.
   std::string content;

@@ -493,9 +493,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
   SKIFF_ASSIGN_OR_RETURN(const Launch launch, options_.images != nullptr
                                                   ? LinuxLaunch(pod, spec, place, *options_.images)
                                                   : ProcessLaunch(pod, spec, place));
-  if (launch.pids == Pids::kTargets) {
-    SKIFF_RETURN_IF_ERROR(CheckShimKnowsTargets(dir));
-  }
+  if (launch.pids == Pids::kTargets) SKIFF_RETURN_IF_ERROR(CheckShimKnowsTargets(dir));
   SKIFF_RETURN_IF_ERROR(WriteNewRecord(
       place.dir + "/image",
       absl::StrCat(launch.image_id, "\n", container.image, "\n", FormatUser(launch.user), "\n",
@@ -503,14 +501,16 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
   SKIFF_RETURN_IF_ERROR(WriteScripts(place.dir, launch));
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,
-      OrderHead(dir,
-                {"start", container.name, absl::StrCat(container.attempt), log,
-                 absl::StrCat(launch.namespaces), PidsWord(launch.pids, container.target),
-                 KillFileOf(launch, place), place.group,
-                 absl::StrCat(container.tty ? "t" : "", container.stdin ? "i" : "",
-                              container.stdin_once ? "o" : ""),
-                 absl::StrCat(options_.log_max_bytes, " ", options_.log_max_files)},
-                kLongestOrder));
+      OrderHead(
+          dir,
+          {"start", container.name, absl::StrCat(container.attempt), log,
+           absl::StrCat(launch.namespaces), PidsWord(launch.pids, container.target),
+           KillFileOf(launch, place), place.group,
+           absl::StrCat(container.tty ? "t" : "", container.stdin ? "i" : "",
+                        container.stdin_once ? "o" : ""),
+           absl::StrCat(options_.log_max_bytes, " ", options_.log_max_files),
+           LimitsWord(container, launch.stop_signal), DeadlineWord(container.limits.pod_deadline)},
+          kLongestOrder));
   if (absl::StartsWith(answer, "busy ")) return absl::ResourceExhaustedError(answer.substr(5));
   if (!absl::StartsWith(answer, "ok ")) {
     return absl::FailedPreconditionError(answer.substr(std::min<size_t>(4, answer.size())));

@@ -26,6 +26,7 @@
 #include "runtime/linux/devices.h"
 #include "runtime/linux/discarded_files.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/limit_orders.h"
 #include "runtime/linux/pid_limits.h"
 #include "runtime/linux/pod_cache.h"
 #include "runtime/linux/pod_users.h"
@@ -78,6 +79,13 @@ class SandboxRuntime final : public Runtime {
   std::optional<int> ImageStopSignal(const std::string& pod_uid,
                                      const std::string& container) override;
   absl::Status KillContainer(const std::string& pod_uid, const std::string& container) override;
+  absl::Status StopThroughShim(const std::string& pod_uid, const std::string& container,
+                               StopCause cause, absl::Duration grace) override {
+    return OrderStop(Dir(pod_uid), container, cause, grace);
+  }
+  absl::Status SetPodDeadline(const std::string& pod_uid, absl::Time deadline) override {
+    return OrderDeadline(Dir(pod_uid), deadline);
+  }
   bool CanResize() const override { return true; }
   absl::Status ResizeContainer(const std::string& pod_uid, const std::string& container,
                                const Resources& resources) override;

@@ -7,7 +7,8 @@
  *   head.sock            where it takes orders: one SOCK_SEQPACKET message each, answered by one
  *   NAME.ATTEMPT.run     "PID START_NS": a container was started; blank while it is being started
  *   NAME.ATTEMPT.wait    the space that is reserved for the next record
- *   NAME.ATTEMPT.exit    "CODE SIGNAL FINISH_NS": it ended
+ *   NAME.ATTEMPT.exit    "CODE SIGNAL FINISH_NS CAUSE LOST SIZE": it ended. CAUSE is why it was
+ *                        stopped, LOST the bytes that its log lacks, SIZE that of the last log file
  *
  * What a container's process does before it becomes the container's program is a script of steps
  * that the manager wrote (script.c); nothing here decides anything.
@@ -38,6 +39,7 @@
 #include "output.h"
 #include "pod_users.h"
 #include "record.h"
+#include "run_limits.h"
 
 enum { kMaxContainers = 64, kMessageMax = 8192, kMaxWords = 16, kRetryMillis = 1000 };
 
@@ -52,6 +54,7 @@ struct container {
   struct record run;
   struct record exit;
   struct output output;
+  struct run_limits limits;
 };
 
 static struct container* containers[kMaxContainers];
@@ -59,6 +62,9 @@ static int epoll_fd;
 static const char* pod_dir;
 static int shared_memory = -1; /* Keeps the pod's /dev/shm; -1 if the pod uses the host's. */
 static pid_t pause_pid;        /* 0: the pod's containers do not share their pids. */
+
+static long long pod_deadline; /* When its containers are stopped; 0 for never. */
+static int stopping;           /* The host is shutting down. */
 
 static long long now_ns(void) {
   struct timespec now;
@@ -118,7 +124,10 @@ static void record_exit(struct container* c, int status) {
   snprintf(text, sizeof text, "exit %d", code);
   end_output(&c->output, text);
   if (c->input >= 0) close(c->input);
-  snprintf(c->exit.text, sizeof c->exit.text, "%d %d %lld\n", code, signal, now_ns());
+  int cause = c->limits.cause == kNotStopped && stopping ? kStoppedByShutdown : c->limits.cause;
+  snprintf(c->exit.text, sizeof c->exit.text, "%d %d %lld %d %lld %lld\n", code, signal, now_ns(),
+           cause, c->output.log.lost, c->output.log.size);
+  end_limits(&c->limits, now_ns());
   flush_records();
   /* The last holder of a mount namespace waits while it is torn down. Had that been the container,
    * its exit would have been reported later. */
@@ -278,7 +287,7 @@ static pid_t spawn(char** args, const char* script, int ways[kWays][2], char* an
  * if its script makes it a terminal, an "i" if its stdin is there for those who attach, an "o" if
  * the first of them is the only one, whose end is stdin's. LIMITS are those of open_log(). The
  * answer starts with "busy" if the host lacked a resource; the same attempt may then be ordered
- * again. */
+ * again. Two more words may follow: the text of begin_limits(), and the pod's deadline. */
 static void start(char** args, char* answer, size_t size) {
   struct container* c = free_place();
   if (c == NULL) {
@@ -307,6 +316,8 @@ static void start(char** args, char* answer, size_t size) {
   if (pid > 0) {
     take_over(c, ways);
     c->pid = pid;
+    begin_limits(&c->limits, args[10], args[1], c->attempt, started);
+    pod_deadline = atoll(args[11]);
     snprintf(path, sizeof path, "/proc/%d/ns/mnt", pid);
     c->mounts = open(path, O_RDONLY | O_CLOEXEC);
     snprintf(c->run.text, sizeof c->run.text, "%d %lld\n", pid, started);
@@ -335,6 +346,28 @@ static void reopen(const char* name, char* answer, size_t size) {
     return;
   }
   snprintf(answer, size, "ok");
+}
+
+/* "stop\0NAME\0CAUSE\0GRACE_NS\0": as stop_container(). */
+static void stop(char** args, char* answer, size_t size) {
+  reap(); /* A container that has exited by itself was not stopped. */
+  struct container* c = running(args[1]);
+  if (c != NULL) stop_container(&c->limits, c->pid, atoi(args[2]), now_ns() + atoll(args[3]));
+  snprintf(answer, size, c == NULL ? "gone" : "ok");
+}
+
+/* Returns the timeout for epoll_wait. It is short, because the clock may be set meanwhile. */
+static int do_timed_work(void) {
+  long long now = now_ns();
+  long long next = 0;
+  for (int i = 0; i < kMaxContainers && containers[i] != NULL; ++i) {
+    struct container* c = containers[i];
+    next = earlier_time(next, enforce_limits(&c->limits, c->pid, pod_deadline, now));
+  }
+  int has_pending_records = flush_records();
+  if (next == 0) return has_pending_records ? kRetryMillis : -1;
+  long long millis = (next - now) / 1000000 + 1;
+  return millis > kRetryMillis ? kRetryMillis : (int)millis;
 }
 
 /* "records\0NAME\0ATTEMPT\0": answers "ok ", then the run record and the exit record as far as they
@@ -421,6 +454,11 @@ static void serve(struct watch* client) {
       reopen(args[1], answer, sizeof answer);
     } else if (count >= 3 && strcmp(args[0], "records") == 0) {
       tell_records(args[1], atoi(args[2]), answer, sizeof answer);
+    } else if (count >= 4 && strcmp(args[0], "stop") == 0) {
+      stop(args, answer, sizeof answer);
+    } else if (count >= 2 && strcmp(args[0], "deadline") == 0) {
+      pod_deadline = atoll(args[1]);
+      snprintf(answer, sizeof answer, "ok");
     } else if (strcmp(args[0], "enter") == 0) {
       admit(given, given_count, answer, sizeof answer);
     } else if (count >= 3 && strcmp(args[0], "attach") == 0) {
@@ -474,14 +512,17 @@ static int has_running_container(void) {
  * that remain. The shim then exits after its last container. It ignores SIGTERM from any other
  * sender, so that `pkill skiff` leaves pods alone. */
 static void on_signal(struct watch* signals) {
-  static int stopping;
   struct signalfd_siginfo info;
   while (read(signals->fd, &info, sizeof info) > 0) {
     if (info.ssi_signo == SIGTERM && is_service_manager(info.ssi_pid)) stopping = 1;
   }
   if (access("head.pid", F_OK) != 0 && errno == ENOENT) _exit(0);
   reap();
-  if (stopping && !has_running_container()) _exit(0);
+  if (!stopping || has_running_container()) return;
+  for (int i = 0; i < kMaxContainers && containers[i] != NULL; ++i) {
+    sync_files(&containers[i]->limits);
+  }
+  _exit(0);
 }
 
 static void bring_up_loopback(void) {
@@ -566,7 +607,7 @@ static void loop(int listener, int ready) {
   for (;;) {
     /* One by one: what is called for the first may end the second. */
     struct epoll_event event;
-    if (epoll_wait(epoll_fd, &event, 1, flush_records() ? kRetryMillis : -1) != 1) continue;
+    if (epoll_wait(epoll_fd, &event, 1, do_timed_work()) != 1) continue;
     struct watch* w = event.data.ptr;
     w->ready(w);
   }

@@ -87,8 +87,8 @@ static int rotate(struct log_file* log) {
 
 void append_to_log(struct log_file* log, const char* line, size_t size, size_t visible) {
   int full = log->max_bytes > 0 && log->size > 0 && log->size + (long long)size > log->max_bytes;
-  if (full && rotate(log) != 0) return;
-  ssize_t written = write(log->fd, line, size);
+  ssize_t written = full && rotate(log) != 0 ? -1 : write(log->fd, line, size);
+  if (written != (ssize_t)size) log->lost += (long long)visible;
   if (written == (ssize_t)size) {
     log->size += written;
     log->visible[0] += (long long)visible;

@@ -16,6 +16,7 @@ struct log_file {
   long long size;                  /* Of the current file. */
   long long visible[kMaxLogFiles]; /* What a reader sees of each file, the current one first. */
   long long dropped;               /* The same for all files that were deleted. */
+  long long lost;                  /* The same for lines that could not be written. */
 };
 
 /* `limits` is "BYTES FILES", or empty. Returns 0, or -1 and errno. */

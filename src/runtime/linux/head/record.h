@@ -3,7 +3,7 @@
 #ifndef SKIFF_HEAD_RECORD_H
 #define SKIFF_HEAD_RECORD_H
 
-enum { kRecordSize = 64 };
+enum { kRecordSize = 96 };
 
 /* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
 struct record {
