@@ -56,7 +56,7 @@ absl::Status StatusOf(skiff_code code, absl::string_view message);
 std::string AppliedJson(const std::vector<skiff::Applied>& applied);
 
 // What skiff_wait_job tells.
-std::string JobResultJson(const skiff::JobResult& result);
+std::string JobResultJson(const skiff::JobResult& result, const std::string& log_error = "");
 
 // The arguments of skiff_exec. kInvalidArgument names the one that is wrong.
 absl::StatusOr<ExecQuery> ReadExecQuery(const skiff_cluster* cluster, const char* name_space,

@@ -39,11 +39,12 @@ skiff_code Store(skiff_cluster* cluster, const char* manifest, const char* name_
   });
 }
 
-std::string ToJson(const skiff::JobResult& result) {
+std::string ToJson(const skiff::JobResult& result, const std::string& log_error = "") {
   JsonValue out = JsonValue::Object();
   out.Member("succeeded") = JsonValue::Bool(result.succeeded);
   out.Member("reason") = JsonValue::String(result.reason);
   out.Member("message") = JsonValue::String(result.message);
+  if (!log_error.empty()) out.Member("logError") = JsonValue::String(log_error);
   JsonValue& containers = out.Member("containers") = JsonValue::Array();
   for (const skiff::ContainerResult& container : result.containers) {
     JsonValue& row = containers.items().emplace_back(JsonValue::Object());
@@ -73,7 +74,9 @@ const char* OutcomeName(skiff::Applied::Outcome outcome) {
 
 namespace skiff::capi {
 
-std::string JobResultJson(const skiff::JobResult& result) { return ToJson(result); }
+std::string JobResultJson(const skiff::JobResult& result, const std::string& log_error) {
+  return ToJson(result, log_error);
+}
 
 std::string AppliedJson(const std::vector<skiff::Applied>& applied) {
   JsonValue out = JsonValue::Array();

@@ -59,7 +59,7 @@ skiff_code skiff_job_collect(skiff_cluster* cluster, const char* name_space, con
                Pointer("on_output", reinterpret_cast<const void*>(on_output))}));
     const skiff::Job job(cluster->cluster.get(), name, OrDefault(name_space));
     SKIFF_ASSIGN_OR_RETURN(const skiff::JobOutput done, job.Result(Limit(timeout_ms)));
-    if (result != nullptr) *result = CopyOut(skiff::capi::JobResultJson(done));
+    if (result != nullptr) *result = CopyOut(skiff::capi::JobResultJson(done, done.log_error));
     on_output(context, SKIFF_OUTPUT_STDOUT, "", done.out.c_str(), done.out.size());
     on_output(context, SKIFF_OUTPUT_STDERR, "", done.err.c_str(), done.err.size());
     for (const auto& [path, content] : done.files) {

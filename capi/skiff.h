@@ -628,7 +628,8 @@ typedef void (*skiff_output_fn)(void* context, skiff_output_kind kind, const cha
                                 const char* data, size_t size);
 
 /* Waits as skiff_job_result does, and then calls `on_output` on this thread for both streams and
- * each file of the option "outputs". `result` may be NULL; for a failed Job it has a "cause". */
+ * each file of the option "outputs". `result` may be NULL; for a failed Job it has a "cause",
+ * and "logError" if the streams are not whole. */
 SKIFF_API skiff_code skiff_job_collect(skiff_cluster* cluster, const char* name_space,
                                        const char* name, int64_t timeout_ms,
                                        skiff_output_fn on_output, void* context, char** result,
@@ -656,7 +657,7 @@ SKIFF_API skiff_code skiff_job_start(skiff_cluster* cluster, const char* manifes
 
 /* As skiff_wait_job, but advances a virtual clock until the Job has ended, by 30 days at most.
  * `output` (may be NULL) and `size` (may be NULL) get the log of the last container, as from
- * skiff_logs; it is empty if there is none. */
+ * skiff_logs. If that log is not whole, "logError" in `result` says what it lacks. */
 SKIFF_API skiff_code skiff_job_result(skiff_cluster* cluster, const char* name_space,
                                       const char* name, int64_t timeout_ms, char** result,
                                       char** output, size_t* size, skiff_error** error);

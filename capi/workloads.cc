@@ -122,7 +122,7 @@ skiff_code skiff_job_result(skiff_cluster* cluster, const char* name_space, cons
       return absl::OkStatus();
     }
     SKIFF_ASSIGN_OR_RETURN(const skiff::JobOutput done, job.Result(Limit(timeout_ms)));
-    PendingOutput json(CopyOut(skiff::capi::JobResultJson(done)), &std::free);
+    PendingOutput json(CopyOut(skiff::capi::JobResultJson(done, done.log_error)), &std::free);
     *output = CopyOut(done.output);
     *result = json.release();
     if (size != nullptr) *size = done.output.size();

@@ -24,6 +24,8 @@ struct JobOutput : JobResult {
   // By path: the content of each output file, and why the other outputs were not returned.
   std::map<std::string, std::string> files;
   std::map<std::string, std::string> file_errors;
+  // Empty if `output`, `out` and `err` are whole; otherwise what they lack, and why.
+  std::string log_error;
 };
 
 // A handle to a Job. It holds only the name, so it may be copied, and any thread may use it while

@@ -118,9 +118,11 @@ class Map:
     def _outcome(self, job: JobOutput) -> tuple[Any, str | None]:
         if self._function is None:
             value = job.output if job._streams is None else job.stdout
+            if job.succeeded and job.log_error:
+                return None, f"the command's output is incomplete: {job.log_error}"
             return (value, None) if job.succeeded else (None, job.message)
         answer = job.files.pop(worker.RESULT_FILE, None)
-        missing = job.file_errors.pop(worker.RESULT_FILE, None)
+        missing = job.file_errors.pop(worker.RESULT_FILE, job.file_errors.get("."))
         if job.cause not in ("", "ExitCode"):
             return None, job.message
         if answer is None and not job.succeeded:
@@ -151,6 +153,7 @@ class Map:
             value, error = self._outcome(job)
         except errors.UnavailableError as unreachable:  # The log is on a node that has gone.
             job = await self._operations.with_output(ended, self._namespace, logs=False)
+            job.log_error = str(unreachable)
             value, error = self._outcome(job) if self._function else (None, str(unreachable))
         await self._io.call(self._client.delete, JOBS, job.name, self._namespace)
         return MapResult(*self._items.pop(job.name), value, error, job)

@@ -64,6 +64,9 @@ def _job_result(backend: Backend, job: Object, end: Object) -> JobResult:
     if result.reason == "DeadlineExceeded" and (warning := last_warning(backend, job, True)):
         result.message += f"; the last warning about its pods was {warning}"
     pods = pods_of(backend, job)
+    if _run.RUN in _run.pod_annotations(job):
+        # The attempt that succeeded is the last, even if a reboot has set the clock back.
+        pods.sort(key=lambda pod: pod.get("status", {}).get("phase") == "Succeeded")
     if not result.succeeded:
         _run.explain_failure(job, pods, result)
     for pod in pods:
@@ -84,17 +87,31 @@ def _job_output(backend: Backend, result: JobResult, namespace: str, logs: bool)
     if backend._run_target() == "kubernetes":
         done._streams = None
     else:
-        done.files, done.file_errors = _run.read_outputs(backend, result.name, namespace)
-    # The pod may have been deleted, or its container may never have started.
-    with contextlib.suppress(errors.NotFoundError, errors.ConflictError):
-        if logs and result.containers:
-            last = result.containers[-1]
-            log = last.pod, last.container, namespace
-            done.output = backend._read_logs(*log, 0)
-            if done.output and done._streams is not None:
-                stderr = backend._read_stream(*log, 2)
-                done._streams = backend._read_stream(*log, 1) if stderr else done.output, stderr
+        done.files, done.file_errors = _run.read_outputs(backend, result, namespace)
+    if logs:
+        try:
+            _read_job_log(backend, done, namespace)
+        except (errors.NotFoundError, errors.ConflictError) as error:
+            done.log_error = f"the log is not available: {error}"
     return done
+
+
+def _read_job_log(backend: Backend, done: JobOutput, namespace: str) -> None:
+    last = _run.last_container(done)
+    if last is None:
+        raise _not_found("the pod was deleted, or never started")
+    log = last.pod, last.container, namespace
+    done.output = backend._read_logs(*log, 0)
+    if done._streams is None:
+        return
+    stderr = backend._read_stream(*log, 2)
+    done._streams = backend._read_stream(*log, 1) if stderr else done.output, stderr
+    # The kubelet puts a line for each loss before stderr, and none into the combined log.
+    added = len(done.stdout) + len(stderr) - len(done.output)
+    if added < 0:
+        raise _not_found("it was removed while it was read")
+    lines = stderr[:added].decode(errors="replace").splitlines()
+    done.log_error = "; ".join(line.removeprefix("skiff: ") for line in lines)
 
 
 def _expire_running_pods(backend: Backend, job: Object) -> bool:

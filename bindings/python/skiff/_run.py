@@ -20,7 +20,7 @@ from ._arguments import text
 from ._backend import Backend, Object, container_statuses
 from ._library import lib, take
 from ._manifests import command_words
-from .results import JobResult
+from .results import ContainerResult, JobResult
 
 MAX_INPUT_BYTES = 32 << 20
 JOBS = "jobs.batch"
@@ -29,6 +29,7 @@ IMAGE_ERROR = "skiff.dev/image-error"
 Content = Union[bytes, str, os.PathLike[str], IO[bytes]]
 
 _MAX_FILES = 10000
+_UPLOADING = "skiff.dev/run-uploading"
 _OPTION_NAMES = {"timeout": "timeoutMs", "run_timeout": "runTimeoutMs", "ttl": "ttlMs",
                  "pull_secrets": "pullSecrets", "gpu_resource": "gpuResource",
                  "user_namespace": "userNamespace", "queue_user": "queueUser"}
@@ -138,17 +139,37 @@ def plan(backend: Backend, image: str | None, command: str | Sequence[str] | Non
                  len(inputs)).split(b"\n")
 
 
+def _store_inputs_and_start(backend: Backend, requests: list[bytes], meta: Object) -> None:
+    for secret in requests[1:-1]:
+        with contextlib.suppress(errors.AlreadyExistsError):
+            backend.create(secret.replace(b"${JOB_NAME}", meta["name"].encode())
+                           .replace(b"${JOB_UID}", meta["uid"].encode()), meta["namespace"])
+    backend.patch(JOBS, meta["name"], json.loads(requests[-1]), meta["namespace"])
+
+
+def _resume_upload(backend: Backend, requests: list[bytes], namespace: str) -> None:
+    """Completes an existing Job whose creator died while it sent the same requests."""
+    wanted = json.loads(requests[0])["metadata"]
+    if len(requests) == 1 or "name" not in wanted:
+        return
+    with contextlib.suppress(errors.NotFoundError):
+        meta = backend.get(JOBS, wanted["name"], namespace)["metadata"]
+        if meta.get("annotations", {}).get(_UPLOADING) == wanted["annotations"][_UPLOADING]:
+            _store_inputs_and_start(backend, requests, meta)
+
+
 def submit(backend: Backend, requests: list[bytes], namespace: str) -> Object:
     """Sends the requests of `plan`, and returns the metadata of the Job."""
-    meta: Object = backend.create(requests[0], namespace)["metadata"]
+    try:
+        meta: Object = backend.create(requests[0], namespace)["metadata"]
+    except errors.AlreadyExistsError:
+        _resume_upload(backend, requests, namespace)
+        raise
     name = meta["name"]
     if len(requests) == 1:
         return meta
     try:
-        for secret in requests[1:-1]:
-            backend.create(secret.replace(b"${JOB_NAME}", name.encode())
-                           .replace(b"${JOB_UID}", meta["uid"].encode()), namespace)
-        backend.patch(JOBS, name, json.loads(requests[-1]), namespace)
+        _store_inputs_and_start(backend, requests, meta)
     except BaseException:
         with contextlib.suppress(errors.SkiffError):
             backend.delete(JOBS, name, namespace)
@@ -170,11 +191,22 @@ def explain_failure(job: Object, pods: list[Object], result: JobResult) -> None:
     result.cause, result.message = found["cause"], found["message"] or result.message
 
 
-def _last_bundle(backend: Backend, meta: Object) -> bytes:
-    """Returns the outputs of the pod that ended last; b"" if some of its Secrets are missing."""
+def last_container(result: JobResult) -> ContainerResult | None:
+    """Returns the container whose log and files belong to the result; None if its pod is gone."""
+    if result.succeeded and all(each.exit_code != 0 for each in result.containers):
+        return None
+    return result.containers[-1] if result.containers else None
+
+
+def _last_bundle(backend: Backend, meta: Object, result: JobResult) -> bytes:
+    """Returns the outputs of the last attempt; b"" if some of its Secrets are missing."""
+    last, listed = last_container(result), {each.pod for each in result.containers}
     attempts: dict[int, dict[int, Object]] = {}
     for secret in backend.list("secrets", meta["namespace"], f"skiff.dev/output-of={meta['uid']}"):
         about = secret["metadata"]
+        pod = about["annotations"]["skiff.dev/pod"]
+        if pod != last.pod if last else pod in listed:
+            continue
         parts = attempts.setdefault(int(about["annotations"]["skiff.dev/ended"]), {})
         parts[int(about["name"].rpartition("-")[2])] = secret
     parts = attempts[max(attempts)] if attempts else {}
@@ -184,16 +216,17 @@ def _last_bundle(backend: Backend, meta: Object) -> bytes:
     return b"".join(base64.b64decode(parts[number]["data"]["data"]) for number in sorted(parts))
 
 
-def read_outputs(backend: Backend, name: str,
+def read_outputs(backend: Backend, result: JobResult,
                  namespace: str) -> tuple[dict[str, bytes], dict[str, str]]:
     """Returns the output files of a finished Job, and why the other outputs were not returned.
     src/client/run_protocol.h has the format."""
+    name = result.name
     try:
         job = backend.get(JOBS, name, namespace)
-    except errors.NotFoundError:
-        return {}, {}  # Its TTL has passed.
+    except errors.NotFoundError:  # Its TTL has passed.
+        return {}, {".": "the Job was deleted before any outputs were read"}
     paths = json.loads(pod_annotations(job).get("skiff.dev/run-outputs", "[]"))
-    bundle = _last_bundle(backend, job["metadata"]) if paths else b""
+    bundle = _last_bundle(backend, job["metadata"], result) if paths else b""
     if not bundle:
         return {}, {path.removesuffix("/"): "no pod has stored it" for path in paths}
     files, problems = {}, {}
@@ -206,6 +239,8 @@ def read_outputs(backend: Backend, name: str,
             at += entry["size"]
     if at != len(bundle):
         raise errors.DataLossError(f"cannot read the outputs of job/{name}: they are damaged")
+    if result.cause == "PodLost" and result.containers:
+        problems.update(dict.fromkeys(files, "it may be incomplete: the pod was lost"))
     return files, problems
 
 

@@ -37,12 +37,13 @@ class JobResult:
 @dataclass
 class JobOutput(JobResult):
     """A JobResult with the log and the output files of its last container. `file_errors` says, by
-    path, why an output is not in `files`."""
+    path, why an output is not in `files`. `log_error` is empty unless the log is incomplete."""
 
     output: bytes = b""
     files: dict[str, bytes] = field(default_factory=dict, repr=False)
     file_errors: dict[str, str] = field(default_factory=dict)
     _streams: tuple[bytes, bytes] | None = field(default=(b"", b""), repr=False, compare=False)
+    log_error: str = field(default="", init=False)
 
     def _stream(self, index: int) -> bytes:
         if self._streams is None:

@@ -60,7 +60,8 @@ FailureCause CauseOfPodFailure(const corev1::Pod& pod) {
   const std::string& reason = pod.status().reason();
   if (reason == "DeadlineExceeded") return {client::kRunTimeoutReason, pod.status().message()};
   if (reason == client::kRunTimeoutReason || reason == client::kRunImageReason ||
-      reason == client::kRunOutputLostReason || reason == "Evicted") {
+      reason == client::kRunOutputLostReason || reason == client::kRunPodLostReason ||
+      reason == "Evicted") {
     return {reason, pod.status().message()};
   }
   if (!reason.empty()) return {"Rejected", absl::StrCat(reason, ": ", pod.status().message())};

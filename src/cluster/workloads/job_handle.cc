@@ -1,4 +1,5 @@
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "api/codec.h"
 #include "base/status.h"
 #include "cluster/workloads/job_outputs.h"
@@ -15,23 +16,40 @@ absl::StatusOr<std::string> LogsOrNothing(Cluster* cluster, const LogQuery& quer
   return logs;
 }
 
+absl::Status ReadJobLog(Cluster* cluster, const std::string& name_space, JobOutput* done) {
+  const ContainerResult* last = cluster::LastContainerOf(*done);
+  if (last == nullptr) return absl::NotFoundError("the pod was deleted, or never started");
+  LogQuery query;
+  query.name_space = name_space;
+  query.pod = last->pod;
+  query.container = last->container;
+  SKIFF_ASSIGN_OR_RETURN(done->output, cluster->Logs(query));
+  query.omit_stdout = true;
+  SKIFF_ASSIGN_OR_RETURN(done->err, cluster->Logs(query));
+  std::swap(query.omit_stdout, query.omit_stderr);
+  SKIFF_ASSIGN_OR_RETURN(done->out, done->err.empty() ? done->output : cluster->Logs(query));
+  // The kubelet puts a line for each loss before stderr, and none into the combined log.
+  const size_t apart = done->out.size() + done->err.size();
+  if (apart < done->output.size()) return absl::NotFoundError("it was removed while it was read");
+  if (apart > done->output.size()) {
+    done->log_error = absl::StrReplaceAll(done->err.substr(0, apart - done->output.size() - 1),
+                                          {{"skiff: ", ""}, {"\n", "; "}});
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<JobOutput> Job::Result(absl::Duration timeout) const {
   JobOutput done;
   SKIFF_ASSIGN_OR_RETURN(static_cast<JobResult&>(done), Wait(timeout));
   SKIFF_RETURN_IF_ERROR(cluster::ReadJobOutputs(cluster_, ref_, &done));
-  if (done.containers.empty()) return done;
-  LogQuery query;
-  query.name_space = ref_.name_space;
-  query.pod = done.containers.back().pod;
-  query.container = done.containers.back().container;
-  SKIFF_ASSIGN_OR_RETURN(done.output, LogsOrNothing(cluster_, query));
-  if (done.output.empty()) return done;
-  query.omit_stdout = true;
-  SKIFF_ASSIGN_OR_RETURN(done.err, LogsOrNothing(cluster_, query));
-  std::swap(query.omit_stdout, query.omit_stderr);
-  SKIFF_ASSIGN_OR_RETURN(done.out, done.err.empty() ? done.output : LogsOrNothing(cluster_, query));
+  const absl::Status read = ReadJobLog(cluster_, ref_.name_space, &done);
+  if (absl::IsNotFound(read) || absl::IsFailedPrecondition(read)) {
+    done.log_error = absl::StrCat("the log is not available: ", read.message());
+  } else if (!read.ok()) {
+    return read;
+  }
   return done;
 }
 

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -21,8 +22,18 @@ int64_t NumberInAnnotation(const corev1::Secret& secret, const char* key) {
   return given ? number : 0;
 }
 
-// Returns the bundle of the pod that ended last; empty if some of its Secrets are missing.
-absl::StatusOr<std::string> LastOutputBundle(Cluster* cluster, const metav1::ObjectMeta& job) {
+// If the last pod is gone, its outputs are among those of pods that the result does not list.
+bool MayBeOfLastAttempt(const corev1::Secret& secret, const JobResult& result) {
+  const auto pod = secret.metadata().annotations().find(client::kRunPodAnnotation);
+  if (pod == secret.metadata().annotations().end()) return false;
+  if (const ContainerResult* last = LastContainerOf(result)) return last->pod == pod->second;
+  return absl::c_none_of(result.containers,
+                         [&](const ContainerResult& each) { return each.pod == pod->second; });
+}
+
+// Returns the bundle of the last attempt; empty if some of its Secrets are missing.
+absl::StatusOr<std::string> LastOutputBundle(Cluster* cluster, const metav1::ObjectMeta& job,
+                                             const JobResult& result) {
   SKIFF_ASSIGN_OR_RETURN(
       const std::string text,
       cluster->List({"secrets", job.namespace_(),
@@ -32,6 +43,7 @@ absl::StatusOr<std::string> LastOutputBundle(Cluster* cluster, const metav1::Obj
   for (const api::JsonValue& item : list.Member("items").items()) {
     corev1::Secret secret;
     SKIFF_RETURN_IF_ERROR(api::DecodeJson(item.ToString(), &secret));
+    if (!MayBeOfLastAttempt(secret, result)) continue;
     const std::string& name = secret.metadata().name();
     int part = 0;
     if (!absl::SimpleAtoi(name.substr(name.rfind('-') + 1), &part)) continue;
@@ -50,16 +62,26 @@ absl::StatusOr<std::string> LastOutputBundle(Cluster* cluster, const metav1::Obj
 
 }  // namespace
 
+const ContainerResult* LastContainerOf(const JobResult& result) {
+  const bool any_succeeded =
+      absl::c_any_of(result.containers, [](const auto& each) { return each.exit_code == 0; });
+  if (result.containers.empty() || (result.succeeded && !any_succeeded)) return nullptr;
+  return &result.containers.back();
+}
+
 absl::Status ReadJobOutputs(Cluster* cluster, const ObjectRef& ref, JobOutput* out) {
   const auto json = cluster->Get(ref);
-  if (absl::IsNotFound(json.status())) return absl::OkStatus();  // Its TTL has passed.
+  if (absl::IsNotFound(json.status())) {  // Its TTL has passed.
+    out->file_errors["."] = "the Job was deleted before any outputs were read";
+    return absl::OkStatus();
+  }
   SKIFF_RETURN_IF_ERROR(json.status());
   batchv1::Job job;
   SKIFF_RETURN_IF_ERROR(api::DecodeJson(*json, &job));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> paths,
                          client::RunOutputPaths(job.spec().template_().metadata()));
   if (paths.empty()) return absl::OkStatus();
-  SKIFF_ASSIGN_OR_RETURN(const std::string bundle, LastOutputBundle(cluster, job.metadata()));
+  SKIFF_ASSIGN_OR_RETURN(const std::string bundle, LastOutputBundle(cluster, job.metadata(), *out));
   if (bundle.empty()) {
     for (const std::string& path : paths) {
       out->file_errors[std::string(absl::StripSuffix(path, "/"))] = "no pod has stored it";
@@ -68,9 +90,11 @@ absl::Status ReadJobOutputs(Cluster* cluster, const ObjectRef& ref, JobOutput* o
   }
   auto entries = client::DecodeBundle(bundle);
   SKIFF_RETURN_IF_ERROR(Annotate(entries.status(), "cannot read the outputs of job/" + ref.name));
+  const bool interrupted = out->cause == client::kRunPodLostReason && !out->containers.empty();
   for (client::BundleEntry& entry : *entries) {
     if (entry.error.empty()) {
       out->files[entry.path] = std::move(entry.content);
+      if (interrupted) out->file_errors[entry.path] = "it may be incomplete: the pod was lost";
     } else {
       out->file_errors[entry.path] = std::move(entry.error);
     }

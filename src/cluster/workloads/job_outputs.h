@@ -7,6 +7,9 @@
 
 namespace skiff::cluster {
 
+// Returns the container whose log and files belong to the result; null if its pod is gone.
+const ContainerResult* LastContainerOf(const JobResult& result);
+
 // Fills `files` and `file_errors` with what the Job's last container wrote. kDataLoss: the Secrets
 // are damaged.
 absl::Status ReadJobOutputs(Cluster* cluster, const ObjectRef& job, JobOutput* out);

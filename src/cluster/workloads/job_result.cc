@@ -1,9 +1,11 @@
 #include "cluster/workloads/job_result.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "client/run_protocol.h"
 #include "cluster/workloads/job_cause.h"
 #include "cluster/workloads/workload_pods.h"
 
@@ -39,7 +41,13 @@ absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectP
     const std::string warning = LastWarningAboutPodsOf(objects, job->meta());
     if (!warning.empty()) result.message += "; the last warning about its pods was " + warning;
   }
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<api::ObjectPtr> pods, PodsOfWorkload(objects, job));
+  SKIFF_ASSIGN_OR_RETURN(std::vector<api::ObjectPtr> pods, PodsOfWorkload(objects, job));
+  if (client::IsRunPod(job->As<batchv1::Job>().spec().template_().metadata())) {
+    // The attempt that succeeded is the last, even if a reboot has set the clock back.
+    std::stable_partition(pods.begin(), pods.end(), [](const api::ObjectPtr& pod) {
+      return pod->As<corev1::Pod>().status().phase() != "Succeeded";
+    });
+  }
   const corev1::Pod* last_failed = nullptr;
   for (const api::ObjectPtr& pod : pods) {
     const corev1::PodStatus& state = pod->As<corev1::Pod>().status();

@@ -15,6 +15,7 @@
 #include "api/pod_isolation.h"
 #include "base/rng.h"
 #include "base/status.h"
+#include "base/x509.h"
 #include "client/job_queue.h"
 #include "client/run_protocol.h"
 #include "cluster/workloads/job_manifest.h"
@@ -346,6 +347,13 @@ class RunPlanner {
                      R"(","data":{)", absl::StrJoin(data, ",", format), "}}"));
   }
 
+  std::string RequestDigest() const {
+    std::string request = options_.queue;
+    api::EncodeJson(job_, {.kind = "Job", .api_version = "batch/v1"}, &request);
+    for (const std::string& secret : plan_.secrets) request += Sha256Of(secret);
+    return absl::BytesToHexString(Sha256Of(request));
+  }
+
   // A Job joins its queue only with all of its inputs, so an upload holds no place there.
   void SetStart() {
     const bool queued = !options_.queue.empty();
@@ -360,7 +368,8 @@ class RunPlanner {
         (*job_.mutable_metadata()->mutable_labels())[client::kQueueLabel] = options_.queue;
       return;
     }
-    AnnotateJob(client::kRunUploadingAnnotation, "true");
+    plan_.upload_id = options_.name.empty() ? "true" : RequestDigest();
+    AnnotateJob(client::kRunUploadingAnnotation, plan_.upload_id);
     plan_.start_patch = absl::StrCat(
         R"({"metadata":{"annotations":{")", client::kRunUploadingAnnotation, R"(":null})",
         queued ? absl::StrCat(R"(,"labels":{")", client::kQueueLabel,

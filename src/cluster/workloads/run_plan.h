@@ -2,8 +2,8 @@
 // embedded cluster and for a connected one.
 //
 // The Job must exist before it can own the Secrets with its inputs. It is therefore created
-// suspended, and started by a patch once they are stored. If the client dies in between, the Job
-// controller fails the Job.
+// suspended, and started by a patch once they are stored. If the client dies in between, the same
+// request under the same name completes the upload; otherwise the Job controller fails the Job.
 //
 // Threads: any.
 #pragma once
@@ -31,6 +31,7 @@ struct RunPlan {
   std::string job;
   std::vector<std::string> secrets;
   std::string start_patch;  // A merge patch of the Job; empty if there are no Secrets.
+  std::string upload_id;    // The value of kRunUploadingAnnotation, if there are Secrets.
 };
 
 // kInvalidArgument: an option is wrong, or the inputs are too large. kUnimplemented: the target

@@ -12,6 +12,7 @@
 #include "api/scale.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "client/run_protocol.h"
 #include "cluster/objects/await.h"
 #include "cluster/workloads/job_manifest.h"
 #include "cluster/workloads/job_result.h"
@@ -72,10 +73,21 @@ absl::Status StoreInputsAndStart(Objects& objects, const RunPlan& plan, const Ob
   for (const std::string& secret : plan.secrets) {
     const std::string manifest =
         absl::StrReplaceAll(secret, {{kJobNamePlaceholder, job.name}, {kJobUidPlaceholder, uid}});
-    SKIFF_RETURN_IF_ERROR(Annotate(objects.Create(manifest, job.name_space).status(),
-                                   "cannot store the inputs of the Job"));
+    const absl::Status stored = objects.Create(manifest, job.name_space).status();
+    if (absl::IsAlreadyExists(stored)) continue;
+    SKIFF_RETURN_IF_ERROR(Annotate(stored, "cannot store the inputs of the Job"));
   }
   return PatchObject(objects, job, plan.start_patch, PatchType::kMerge).status();
+}
+
+// Completes an existing Job whose creator died while it sent the same request.
+absl::Status ResumeUpload(Objects& objects, const RunPlan& plan, const ObjectRef& ref) {
+  const auto job = objects.Get(ref);
+  if (!job.ok() || plan.secrets.empty()) return absl::OkStatus();
+  const metav1::ObjectMeta& meta = (*job)->meta();
+  const auto id = meta.annotations().find(client::kRunUploadingAnnotation);
+  if (id == meta.annotations().end() || id->second != plan.upload_id) return absl::OkStatus();
+  return StoreInputsAndStart(objects, plan, ref, meta.uid());
 }
 
 }  // namespace
@@ -121,9 +133,13 @@ absl::StatusOr<Job> WorkloadCalls::Run(const RunOptions& options) {
     const bool simulated = parts.options.runtime == RuntimeKind::kFake;
     SKIFF_ASSIGN_OR_RETURN(const RunPlan plan,
                            PlanRun(options, simulated ? RunTarget::kSimulated : RunTarget::kSkiff));
-    SKIFF_ASSIGN_OR_RETURN(const std::string stored,
-                           parts.objects.Create(plan.job, options.name_space));
-    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue job, api::JsonValue::Parse(stored));
+    const auto stored = parts.objects.Create(plan.job, options.name_space);
+    if (absl::IsAlreadyExists(stored.status())) {
+      SKIFF_RETURN_IF_ERROR(
+          ResumeUpload(parts.objects, plan, {"jobs.batch", options.name_space, options.name}));
+    }
+    SKIFF_RETURN_IF_ERROR(stored.status());
+    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue job, api::JsonValue::Parse(*stored));
     name = MetadataText(job, "name");
     if (plan.secrets.empty()) return absl::OkStatus();
     const ObjectRef ref{"jobs.batch", MetadataText(job, "namespace"), name};
