@@ -6,6 +6,7 @@
 #include "controllers/controller.h"
 #include "controllers/flow_schema_status.h"
 #include "controllers/ingress/ingress_status.h"
+#include "controllers/node/feature_eviction.h"
 #include "controllers/node/node_ipam.h"
 #include "controllers/pod_certificates.h"
 #include "controllers/queue/queue_controller.h"
@@ -26,6 +27,7 @@ absl::Span<const ControllerRow> ControllerTable() {
        MakeServingBundlePublisher},
       {"local-path-provisioner", MakeLocalPathProvisioner},
       {"local-path-reclaim-controller", MakeLocalPathReclaimer},
+      {"node-feature-controller", MakeNodeFeatureController},
       {"node-ipam-controller", MakeNodeIpamController},
       {"persistentvolume-attach-detach-controller", MakeAttachDetachController},
       {"persistentvolume-binder-controller", MakeVolumeBinder},

@@ -14,6 +14,7 @@
 #include "api/quantity.h"
 #include "api/time.h"
 #include "base/architecture.h"
+#include "client/node_features.h"
 #include "node/device_assignment.h"
 #include "node/devices/device_plugins.h"
 #include "node/pod_addresses.h"
@@ -165,6 +166,7 @@ void DescribeMachine(const NodeOptions& options, absl::Time now, corev1::Node* n
   DescribeRuntimes(options, status);
   status->clear_declared_features();
   status->add_declared_features("InPlacePodVerticalScalingInitContainers");
+  client::DeclareNodeFeatures(status);
   SetCondition("MemoryPressure", false, "KubeletHasSufficientMemory",
                "kubelet has sufficient memory available", now, status);
   SetCondition("DiskPressure", false, "KubeletHasNoDiskPressure", "kubelet has no disk pressure",

@@ -62,6 +62,20 @@ void NodeTable::FilterByNode(const corev1::PodSpec& spec, Feasible* feasible) {
                    [&](RowSet* rows) { labels_.KeepSelected(spec, rows); });
 }
 
+void NodeTable::FilterByFeatures(const PodInfo& info, const PodVolumes* volumes,
+                                 Feasible* feasible) const {
+  if (lacking_.empty()) return;
+  const client::NodeFeatureSet needed =
+      volumes != nullptr ? volumes->needed_features() : client::FeaturesNeededBy(*info.pod);
+  for (const auto& lacking : lacking_) {
+    if (!needed[lacking.first]) continue;
+    const client::NodeFeature& feature = client::NodeFeatures()[lacking.first];
+    const std::string reason = absl::StrCat("node(s) didn't declare the feature ", feature.name,
+                                            " (a newer Skiff is needed for ", feature.request, ")");
+    feasible->Filter({reason.c_str(), false}, [&](RowSet* rows) { rows->Drop(lacking.second); });
+  }
+}
+
 void NodeTable::FilterByPorts(const PodInfo& info, Feasible* feasible) const {
   for (const HostPort& wanted : info.host_ports) {
     feasible->Filter(kPortsTaken, [&](RowSet* rows) {
@@ -107,6 +121,7 @@ void NodeTable::FilterByResources(const PodInfo& info, Feasible* feasible) {
 void NodeTable::Filter(const PodInfo& info, Topology* topology, const PodVolumes* volumes,
                        Feasible* feasible) {
   FilterByNode(info.pod->spec(), feasible);
+  FilterByFeatures(info, volumes, feasible);
   if (volumes != nullptr) {
     feasible->rows.ForEach([&](NodeRow row) {
       const char* reason = volumes->Reject({Name(row), labels(row)});

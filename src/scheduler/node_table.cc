@@ -72,6 +72,15 @@ bool NodeTable::SetAllocatable(NodeRow row, const Amounts& amounts) {
   return changed;
 }
 
+bool NodeTable::SetLackedFeatures(NodeRow row, client::NodeFeatureSet lacked) {
+  if (std::exchange(nodes_[row].lacked, lacked) == lacked) return false;
+  for (size_t i = 0; i < client::NodeFeatures().size(); ++i) {
+    lacking_[i].Set(row, lacked[i]);
+    if (lacking_[i].empty()) lacking_.erase(i);
+  }
+  return true;
+}
+
 bool NodeTable::SetNode(const corev1::Node& node) {
   const std::string& name = node.metadata().name();
   auto [it, fresh] = rows_.try_emplace(name, 0);
@@ -95,6 +104,7 @@ bool NodeTable::SetNode(const corev1::Node& node) {
   }
   changed |= SetTaints(row, std::move(taints));
   changed |= SetAllocatable(row, ToAmounts(api::AmountsOf(node.status().allocatable())));
+  changed |= SetLackedFeatures(row, client::FeaturesLackedBy(node));
   if (changed) Rank(row);
   return changed;
 }
@@ -107,6 +117,7 @@ void NodeTable::RemoveNode(const std::string& name) {
   while (!pods(row).empty()) RemovePod(row, *pods(row).back().info);
   SetTaints(row, {});
   SetAllocatable(row, {});
+  SetLackedFeatures(row, {});
   labels_.Remove(row);
   free_rows_.push_back(row);
 }

@@ -21,6 +21,7 @@
 #include "absl/container/inlined_vector.h"
 #include "api/object.h"
 #include "base/rng.h"
+#include "client/node_features.h"
 #include "scheduler/label_index.h"
 #include "scheduler/node_score.h"
 #include "scheduler/pod_index.h"
@@ -158,6 +159,7 @@ class NodeTable {
     Load capacity = {};
     Load load = {};
     int nominated = 0;
+    client::NodeFeatureSet lacked;
   };
   class VictimSearch;
 
@@ -168,10 +170,12 @@ class NodeTable {
   Demand DemandOf(const PodInfo& pod, std::vector<std::string>* missing) const;
   bool SetTaints(NodeRow row, std::vector<Taint> taints);
   bool SetAllocatable(NodeRow row, const Amounts& amounts);
+  bool SetLackedFeatures(NodeRow row, client::NodeFeatureSet lacked);
   // Adds to all sums what the pod takes, or (`sign` -1) subtracts it.
   void Use(NodeRow row, const Resident& pod, int sign);
   void Rank(NodeRow row);
   void FilterByNode(const corev1::PodSpec& spec, Feasible* feasible);
+  void FilterByFeatures(const PodInfo& info, const PodVolumes* volumes, Feasible* feasible) const;
   void FilterByPorts(const PodInfo& info, Feasible* feasible) const;
   void FilterByResources(const PodInfo& info, Feasible* feasible);
   void ScoreSiblings(const PodInfo& info, Candidates* candidates);
@@ -184,6 +188,7 @@ class NodeTable {
   RowSet unschedulable_;
   RowSet with_nominated_;
   std::map<Taint, RowList> taints_;
+  std::map<size_t, RowSet> lacking_;  // By the index of a node feature that some node lacks.
   std::map<HostPort, RowList> ports_;
   std::vector<Column> columns_;
   absl::flat_hash_map<std::string, size_t> column_ids_;

@@ -132,6 +132,14 @@ api::ObjectPtr VolumeBinding::Lookup(const client::Informer& informer,
 PodVolumes VolumeBinding::Examine(const corev1::Pod& pod, const Cluster& cluster) const {
   PodVolumes out;
   out.incomplete_ = !Current();
+  out.needed_features_ = client::FeaturesNeededBy(
+      pod, [this](const api::ResourceInfo& resource, auto name_space, auto name) {
+        for (const client::Informer* informer : {&claims_, &volumes_, &classes_}) {
+          if (&informer->resource() != &resource) continue;
+          return informer->Get(absl::StrCat(name_space, "/", name));
+        }
+        return api::ObjectPtr();
+      });
   std::set<std::string> seen;
   for (const corev1::Volume& volume : pod.spec().volumes()) {
     if (out.incomplete_ || !out.failure_.empty()) break;

@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "api/storage.h"
 #include "client/informer.h"
+#include "client/node_features.h"
 
 namespace skiff::scheduler {
 
@@ -27,6 +28,8 @@ class PodVolumes {
   bool incomplete() const { return incomplete_; }
   // True if all claims are bound, so that the pod itself can be bound.
   bool bound() const { return unbound_.empty(); }
+  // What a node must enforce for the pod and its claims.
+  client::NodeFeatureSet needed_features() const { return needed_features_; }
 
   // Returns why the node cannot reach the volumes, or null if it can.
   const char* Reject(const api::NodeIdentity& node) const;
@@ -54,6 +57,7 @@ class PodVolumes {
   bool Choose(const api::NodeIdentity& node, std::vector<api::ObjectPtr>* chosen) const;
 
   std::string failure_;
+  client::NodeFeatureSet needed_features_;
   bool incomplete_ = false;
   bool in_use_ = false;  // Another pod has one of its ReadWriteOncePod claims.
   std::vector<api::ObjectPtr> bound_volumes_;

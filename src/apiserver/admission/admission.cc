@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/errors.h"
+#include "apiserver/admission/declared_features.h"
 #include "apiserver/admission/ingress_hosts.h"
 #include "apiserver/admission/mutating_policy.h"
 #include "apiserver/admission/node_restriction.h"
@@ -49,6 +50,7 @@ AdmissionPlugins DefaultAdmission(AdmissionPlugins own) {
       {"Priority", AdmitPriority, CheckDefaultPriority},
       {"DefaultTolerationSeconds", AdmitTolerations, nullptr},
       {"PodTopologyLabels", AdmitTopologyLabels, nullptr, /*all_paths=*/true},
+      {"NodeDeclaredFeatures", nullptr, CheckDeclaredFeatures, /*all_paths=*/true},
       {"DefaultStorageClass", AdmitStorageClass, nullptr},
       {"PersistentVolumeClaimResize", nullptr, CheckClaimGrowth},
       {"StorageObjectInUseProtection", ProtectUse, nullptr},

@@ -1,11 +1,14 @@
-// Admission of pods: RuntimeClass, Priority, DefaultTolerationSeconds and PodTopologyLabels.
+// Admission of pods: RuntimeClass, Priority, DefaultTolerationSeconds, PodTopologyLabels and
+// NodeDeclaredFeatures.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
 #include "api/same.h"
 #include "apiserver/admission/admission.h"
+#include "apiserver/admission/declared_features.h"
 #include "base/status.h"
+#include "client/node_features.h"
 #include "k8s.io/api/scheduling/v1/generated.pb.h"
 
 namespace skiff::apiserver {
@@ -241,6 +244,30 @@ absl::Status AdmitTopologyLabels(const AdmissionRequest& request, Message* objec
     (*api::MutableMetaOf(object)->mutable_labels())[label] = at->second;
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckDeclaredFeatures(const AdmissionRequest& request, const Message* object) {
+  if (request.operation != AdmissionRequest::Operation::kCreate) return absl::OkStatus();
+  const auto check = [&request](const corev1::Pod& pod, const std::string& name) {
+    if (name.empty()) return absl::OkStatus();
+    client::NodeFeatureSet unmet = client::FeaturesNeededBy(pod, request.find);
+    const api::ObjectPtr node =
+        unmet.none() ? nullptr : request.find(api::ResourceOf<corev1::Node>(), "", name);
+    if (node == nullptr) return absl::OkStatus();
+    unmet &= client::FeaturesLackedBy(node->As<corev1::Node>());
+    if (unmet.none()) return absl::OkStatus();
+    return Refuse(request, client::DescribeLackedFeatures(name, unmet));
+  };
+  if (object->GetDescriptor() == corev1::Pod::descriptor()) {
+    const auto& pod = static_cast<const corev1::Pod&>(*object);
+    return check(pod, pod.spec().node_name());
+  }
+  if (object->GetDescriptor() != corev1::Binding::descriptor()) return absl::OkStatus();
+  const api::ObjectPtr pod =
+      request.find(api::ResourceOf<corev1::Pod>(), request.name_space, request.name);
+  if (pod == nullptr) return absl::OkStatus();
+  return check(pod->As<corev1::Pod>(),
+               static_cast<const corev1::Binding&>(*object).target().name());
 }
 
 }  // namespace skiff::apiserver
