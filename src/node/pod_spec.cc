@@ -11,11 +11,15 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/container_annotations.h"
 #include "api/pod_isolation.h"
 #include "api/pod_resources.h"
+#include "base/sandbox_words.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
+#include "client/node_features.h"
+#include "client/run_protocol.h"
 #include "node/block_devices.h"
 #include "node/host_path_mounts.h"
 #include "node/mounts.h"
@@ -362,6 +366,11 @@ absl::StatusOr<runtime::ContainerSpec> MakeContainerSpec(const corev1::Pod& pod,
   out.working_dir = container.working_dir();
   for (const std::string& word : container.command()) out.command.push_back(Expand(word, out.env));
   for (const std::string& word : container.args()) out.args.push_back(Expand(word, out.env));
+  const bool is_sandbox = IsSandboxInit(out.command);
+  out.owns_working_dir = is_sandbox || client::IsRunPod(pod.metadata());
+  // A privileged sandbox may run Docker, whose VOLUME cannot be on overlayfs.
+  out.keeps_image_volumes = (is_sandbox && !out.privileged) ||
+                            api::PodAnnotation(pod, client::kKeepVolumesAnnotation) == "true";
   SKIFF_ASSIGN_OR_RETURN(out.scratch_dir, MakeScratchDir(pod, places, out.name, attempt));
   SKIFF_RETURN_IF_ERROR(AddMounts(pod, container, places, references, &out));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Mount> files,

@@ -135,6 +135,8 @@ struct ContainerSpec {
   std::vector<Mount> mounts;                             // In any order: parents are mounted first.
   Resources resources;
   bool read_only_root = false;
+  bool owns_working_dir = false;  // If that has to be created, it belongs to the container's user.
+  bool keeps_image_volumes = false;  // Writes below a VOLUME are always among its ContainerChanges.
   // An existing directory for everything that the container writes outside its mounts, which the
   // caller removes; empty: the runtime's own. Only `linux/` uses it.
   std::string scratch_dir;

@@ -13,6 +13,8 @@
 #include "node/registries_file.h"
 #include "runtime/image/copy_layer.h"
 #include "runtime/image/digest.h"
+#include "runtime/image/layer_stack.h"
+#include "runtime/linux/user.h"
 
 namespace skiff::cluster {
 namespace {
@@ -68,12 +70,18 @@ absl::StatusOr<runtime::Image> FindBaseImage(const ImageTask& task,
   return task.puller->Pull(request, task.cancellation);
 }
 
+// Earlier releases cached steps that had lost their writes to a VOLUME, or had given the working
+// directory of a USER to root. The steps of other bases keep their keys.
+std::string CacheKeyOfBase(const runtime::Image& base) {
+  return base.volumes.empty() && base.user.empty() ? base.id : base.id + " v2";
+}
+
 absl::StatusOr<std::vector<BuildStage>> PlanStages(const ImageDefinition& definition,
-                                                   const std::string& base_id,
+                                                   const std::string& base_key,
                                                    const std::string& name_space,
                                                    BuildInputs* inputs) {
   std::vector<BuildStage> stages(definition.steps.size() + 1);
-  std::string key = base_id;
+  std::string key = base_key;
   for (size_t i = 0; i < stages.size(); ++i) {
     BuildStage& stage = stages[i];
     if (i == 0) {
@@ -123,6 +131,24 @@ std::string StepPodName(const runtime::ImageStore& store, const std::string& ali
              .substr(0, 16);
 }
 
+// Returns a layer that creates `directory` for the image's USER, or "" if none is needed. A later
+// step would create it for root.
+absl::StatusOr<std::string> AddWorkingDirLayer(const runtime::Image& image,
+                                               const std::string& directory,
+                                               runtime::Staging* staging) {
+  if (image.user.empty() || directory.empty()) return "";
+  const auto user = runtime::ResolveUser({}, image);  // A later step may add an unknown user.
+  if (!user.ok() || user->uid == 0 ||
+      !runtime::FindStacked(image.layer_dirs, directory).paths.empty()) {
+    return "";
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::string tar, runtime::EmptyDirectoryTar(user->uid, user->gid));
+  absl::string_view rest = tar;
+  return staging->AddNewLayer(
+      [&rest]() -> absl::StatusOr<absl::string_view> { return std::exchange(rest, {}); },
+      runtime::CopyInto(image.layer_dirs, directory, SystemClock().Now()));
+}
+
 // Builds a stage that needs no pod. The copy of a base gets an ID of its own, so that its original
 // still needs its pull secret and can be collected.
 absl::StatusOr<std::string> DeriveImage(const ImageTask& task, const BuildStage& stage,
@@ -145,6 +171,9 @@ absl::StatusOr<std::string> DeriveImage(const ImageTask& task, const BuildStage&
                        tar, runtime::CopyInto(image.layer_dirs, absolute(step->arguments[1]),
                                               SystemClock().Now())));
     }
+  }
+  if (stage.step == nullptr || stage.step->kind == ImageStep::Kind::kWorkdir) {
+    SKIFF_ASSIGN_OR_RETURN(diff_id, AddWorkingDirLayer(image, config.working_dir(), staging.get()));
   }
   config.AddStep(stage.step == nullptr ? stage.heading : DescribeImageStep(*stage.step), diff_id);
   return config.Commit(task.store(), *staging, stage.naming);
@@ -206,14 +235,16 @@ absl::StatusOr<std::string> ImageBuilder::Build(const ImageTask& task,
                                                 const std::string& name_space,
                                                 BuildInputs* inputs) {
   std::string reference;
+  std::string base_key;
   if (!definition.reference.empty()) {
     const auto base = FindBaseImage(task, definition, name_space);
     if (!base.ok()) return Annotate(base.status(), "base image " + definition.reference);
     if (definition.steps.empty() && definition.pull_secrets.empty()) return definition.reference;
     reference = base->id;
+    base_key = CacheKeyOfBase(*base);
   }
   SKIFF_ASSIGN_OR_RETURN(const std::vector<BuildStage> stages,
-                         PlanStages(definition, reference, name_space, inputs));
+                         PlanStages(definition, base_key, name_space, inputs));
   size_t next = stages.size();
   bool needs_content = false;
   for (; next > 0; --next) {

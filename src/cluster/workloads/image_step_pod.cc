@@ -8,6 +8,7 @@
 #include "absl/strings/str_replace.h"
 #include "api/containers.h"
 #include "base/status.h"
+#include "client/node_features.h"
 #include "cluster/workloads/image_definition.h"
 #include "cluster/workloads/stream_reader.h"
 #include "cluster/workloads/workload_pods.h"
@@ -27,11 +28,15 @@ std::string WithoutExpansion(const std::string& text) {
   return absl::StrReplaceAll(text, {{"$", "$$"}});
 }
 
-std::string StepPodManifest(const StepPodRequest& request) {
+std::string StepPodManifest(const StepPodRequest& request, bool has_volumes) {
   auto pod = std::make_unique<corev1::Pod>();
   pod->mutable_metadata()->set_name(request.name);
   (*pod->mutable_metadata()->mutable_labels())[kImageBuildLabel] = "true";
   (*pod->mutable_metadata()->mutable_annotations())[kKeepFilesAnnotation] = "true";
+  // Other steps can also run on a worker that does not know this annotation.
+  if (has_volumes) {
+    (*pod->mutable_metadata()->mutable_annotations())[client::kKeepVolumesAnnotation] = "true";
+  }
   corev1::PodSpec* const spec = pod->mutable_spec();
   spec->set_restart_policy("Never");
   spec->set_runtime_class_name("linux");
@@ -97,7 +102,8 @@ class StepPod {
       : task_(task), request_(request), ref_{"pods", request.name_space, request.name} {}
 
   absl::Status Create() {
-    const std::string manifest = StepPodManifest(request_);
+    SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, task_.store()->Find(request_.image));
+    const std::string manifest = StepPodManifest(request_, !image.volumes.empty());
     absl::Status created = task_.objects->Create(manifest, request_.name_space).status();
     if (!absl::IsAlreadyExists(created)) return created;
     SKIFF_RETURN_IF_ERROR(Delete());

@@ -1,8 +1,10 @@
 #include "runtime/image/copy_layer.h"
 
+#include <archive.h>
 #include <archive_entry.h>
 
 #include <filesystem>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -68,6 +70,26 @@ class CopyFilter {
 
 EntryFilter CopyInto(std::vector<std::string> layer_dirs, std::string destination, absl::Time now) {
   return CopyFilter(std::move(layer_dirs), std::move(destination), now);
+}
+
+absl::StatusOr<std::string> EmptyDirectoryTar(int64_t uid, int64_t gid) {
+  std::string tar(10240, '\0');  // One record.
+  size_t size = 0;
+  const std::unique_ptr<archive, int (*)(archive*)> writer(archive_write_new(), archive_write_free);
+  const std::unique_ptr<archive_entry, void (*)(archive_entry*)> entry(archive_entry_new(),
+                                                                       archive_entry_free);
+  archive_entry_set_pathname(entry.get(), "./");
+  archive_entry_set_mode(entry.get(), AE_IFDIR | 0755);
+  archive_entry_set_uid(entry.get(), uid);
+  archive_entry_set_gid(entry.get(), gid);
+  if (archive_write_set_format_pax_restricted(writer.get()) != ARCHIVE_OK ||
+      archive_write_open_memory(writer.get(), tar.data(), tar.size(), &size) != ARCHIVE_OK ||
+      archive_write_header(writer.get(), entry.get()) != ARCHIVE_OK ||
+      archive_write_close(writer.get()) != ARCHIVE_OK) {
+    return absl::InternalError("cannot write the tar of an empty directory");
+  }
+  tar.resize(size);
+  return tar;
 }
 
 }  // namespace skiff::runtime

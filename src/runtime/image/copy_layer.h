@@ -17,4 +17,7 @@ namespace skiff::runtime {
 // or ends with a slash. Entries get the time `now`, so that caches such as .pyc files notice them.
 EntryFilter CopyInto(std::vector<std::string> layer_dirs, std::string destination, absl::Time now);
 
+// Returns the tar of one empty directory with that owner, for CopyInto.
+absl::StatusOr<std::string> EmptyDirectoryTar(int64_t uid, int64_t gid);
+
 }  // namespace skiff::runtime

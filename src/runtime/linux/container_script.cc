@@ -223,7 +223,7 @@ absl::Status AddRoot(const PodSpec& pod, const ContainerSpec& container,
   SKIFF_RETURN_IF_ERROR(AddOverlay(image, MountPointLayer(place.mount_points_dir, mounts),
                                    place.dir, id_mapped, script));
   script->Step({"pivot", place.dir}).Append(after_pivot.bytes());
-  FillImageVolumes(mounts, script);
+  FillImageVolumes(mounts, container.keeps_image_volumes, script);
   if (Rootless()) {
     AttachRootlessKernelMounts(pod, container, place, mounts.size(),
                                !HasMountAt(mounts, "/dev/shm"), script);
@@ -342,9 +342,10 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   Script inputs;
   SKIFF_RETURN_IF_ERROR(PlaceImageInputs(container, place, cwd, user, &inputs));
   SKIFF_ASSIGN_OR_RETURN(const HookSteps hooks, HookSteps::Prepare(pod, container, place));
-  SKIFF_RETURN_IF_ERROR(AddRoot(pod, container, place, images, image, launch.pids, mounts,
-                                pod.user_namespace ? Script() : inputs, hooks,
-                                pod.user_namespace ? &launch.root_script : &script));
+  SKIFF_RETURN_IF_ERROR(
+      AddRoot(pod, container, place, images, image, launch.pids, mounts,
+              pod.user_namespace ? MakeMappedWorkingDir(container, place, cwd, user) : inputs,
+              hooks, pod.user_namespace ? &launch.root_script : &script));
   // In a user namespace, the container's own process writes them, with the pod's IDs.
   if (pod.user_namespace) script.Append(inputs.bytes());
   script.Step({"cwd", cwd});

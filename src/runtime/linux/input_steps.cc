@@ -67,12 +67,15 @@ absl::Status KeepFilesOutOfMounts(const ContainerSpec& container, const std::str
 
 absl::Status PlaceImageInputs(const ContainerSpec& container, const ContainerPlace& place,
                               const std::string& cwd, const User& user, Script* script) {
-  if (container.files.dir.empty()) return absl::OkStatus();
+  const bool has_files = !container.files.dir.empty();
+  if (!has_files && (!container.owns_working_dir || place.shim_version < 5))
+    return absl::OkStatus();
   // With one mapped ID, every file belongs to the container's user already.
   if (!Rootless() || place.mapped_ids > 1) {
     script->Step({"input-owner", absl::StrCat(user.uid), absl::StrCat(user.gid)});
   }
   script->Step({"input-parents", cwd + "/"});
+  if (!has_files) return absl::OkStatus();
   AddFileSteps(container.files, cwd + "/", script);
   return RecordOutputRoot(container.files.dir, {place.dir + "/upper", cwd, /*on_host=*/false});
 }
@@ -88,6 +91,15 @@ absl::Status PlaceProcessInputs(const ContainerSpec& container, const std::strin
   }
   AddFileSteps(container.files, "", script);
   return RecordOutputRoot(container.files.dir, {work, "/", /*on_host=*/true});
+}
+
+Script MakeMappedWorkingDir(const ContainerSpec& container, const ContainerPlace& place,
+                            const std::string& cwd, const User& user) {
+  Script script;
+  if (!container.owns_working_dir || place.shim_version < 7) return script;
+  script.Step({"input-owner", absl::StrCat(user.uid), absl::StrCat(user.gid)});
+  script.Step({"input-map-owner"}).Step({"input-parents", cwd + "/"});
+  return script;
 }
 
 }  // namespace skiff::runtime

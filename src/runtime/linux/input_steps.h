@@ -31,4 +31,9 @@ absl::Status PlaceImageInputs(const ContainerSpec& container, const ContainerPla
 absl::Status PlaceProcessInputs(const ContainerSpec& container, const std::string& work,
                                 Script* script);
 
+// The steps that create the working directory for `user` in a pod with a user namespace. They run
+// before a mount at or below it would create it for root.
+Script MakeMappedWorkingDir(const ContainerSpec& container, const ContainerPlace& place,
+                            const std::string& cwd, const User& user);
+
 }  // namespace skiff::runtime

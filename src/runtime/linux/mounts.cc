@@ -131,10 +131,10 @@ void OpenMountSources(const std::vector<PlannedMount>& mounts, Script* script) {
   }
 }
 
-void FillImageVolumes(const std::vector<PlannedMount>& mounts, Script* script) {
+void FillImageVolumes(const std::vector<PlannedMount>& mounts, bool keep, Script* script) {
   for (size_t i = 0; i < mounts.size(); ++i) {
     if (mounts[i].kind != PlannedMount::Kind::kImageVolume) continue;
-    script->Step({"image-volume", absl::StrCat(i), mounts[i].mount.target});
+    script->Step({"image-volume", absl::StrCat(i, keep ? ",keep" : ""), mounts[i].mount.target});
   }
 }
 

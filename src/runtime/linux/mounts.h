@@ -44,7 +44,8 @@ void OpenSharedMountSources(const std::vector<PlannedMount>& mounts, Script* scr
 // The steps that open the other sources. They run before pivot_root, while host paths resolve.
 void OpenMountSources(const std::vector<PlannedMount>& mounts, Script* script);
 // The steps that give image volumes their content. They run while the image is the only mount.
-void FillImageVolumes(const std::vector<PlannedMount>& mounts, Script* script);
+// With `keep`, empty ones also stay in the root file system.
+void FillImageVolumes(const std::vector<PlannedMount>& mounts, bool keep, Script* script);
 // The steps that mount everything in the container.
 void AttachMounts(const std::vector<PlannedMount>& mounts, Script* script);
 

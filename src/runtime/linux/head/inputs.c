@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pod_users.h"
+
 /* The directory in which the kubelet has staged the inputs. */
 static int source = -1;
 /* The owner of what is created; -1 leaves it to the kernel. */
@@ -48,8 +50,14 @@ static int redirect_stdin(const char* name) {
   return from < 0 || dup2(from, 0) != 0 ? -1 : close(from);
 }
 
+int give_cwd_to_input_owner(void) {
+  if (owner == (uid_t)-1 || chown(".", owner, group) == 0) return 0;
+  return errno == EPERM ? 0 : -1; /* An NFS server with root_squash chooses the owner itself. */
+}
+
 /* input-source DIR       opens the staging directory
  * input-owner UID GID    sets the owner for the next two steps
+ * input-map-owner        turns that owner from IDs of the pod's user namespace into the host's
  * input-parents PATH     creates the missing directories of PATH
  * input-file NAME PATH   copies a staged file to PATH, replacing what is there
  * input-stdin NAME       makes a staged file standard input
@@ -64,6 +72,10 @@ int execute_input_step(const char* op, char** words, int count, char* problem, s
   } else if (strcmp(op, "input-owner") == 0 && count == 2) {
     owner = (uid_t)strtoul(words[0], NULL, 10);
     group = (gid_t)strtoul(words[1], NULL, 10);
+    result = 0;
+  } else if (strcmp(op, "input-map-owner") == 0 && count == 0) {
+    owner += pod_root_id;
+    group += pod_root_id;
     result = 0;
   } else if (strcmp(op, "input-parents") == 0 && count == 1 && words[0][0] != '\0') {
     action = "create the directories of";

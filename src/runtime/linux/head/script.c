@@ -183,17 +183,23 @@ static int is_empty_directory(int fd) {
   return entry == NULL;
 }
 
+static int open_target(const char* wanted, int directory);
+
 /* image-volume SLOT PATH: SLOT holds an empty host directory for the image's VOLUME at PATH. If
  * PATH is empty in the image, that directory takes its owner and mode; it is not on overlayfs, as
  * Docker in Docker requires. Otherwise SLOT gets a mount of PATH itself, which needs no copy and
- * stays writable when the root becomes read-only. */
+ * stays writable when the root becomes read-only. With "SLOT,keep" it always does; older shims
+ * ignore that suffix. */
 static int do_image_volume(char** w) {
   int slot = atoi(w[0]);
   struct stat info;
   int path = open_inside(w[1], O_PATH, 0);
-  if (path < 0) return errno == ENOENT ? 0 : fail(w[1]);
+  int keep = strstr(w[0], ",keep") != NULL;
+  if (path < 0 && errno != ENOENT) return fail(w[1]);
+  if (path < 0 && !keep) return 0;
+  if (path < 0 && (path = open_target(w[1], 1)) < 0) return -1;
   if (fstat(path, &info) != 0) return fail(w[1]);
-  if (is_empty_directory(path)) {
+  if (!keep && is_empty_directory(path)) {
     if (fchownat(trees[slot], ".", info.st_uid, info.st_gid, 0) != 0 ||
         fchmodat(trees[slot], ".", info.st_mode & 07777, 0) != 0) {
       return fail(w[1]);
@@ -720,7 +726,8 @@ static int execute(struct step* s) {
     if (chdir(w[0]) == 0) return check_cwd(w[0]);
     if (errno != ENOENT) return fail_cwd(w[0]);
     if (make_directories(w[0], 1) != 0 || chdir(w[0]) != 0) return fail_cwd(w[0]);
-    return check_cwd(w[0]);
+    if (check_cwd(w[0]) != 0) return -1;
+    return give_cwd_to_input_owner() != 0 ? fail_cwd(w[0]) : 0;
   }
   if (strcmp(op, "cd") == 0 && n == 1) {
     return chdir(w[0]) != 0 ? fail_cwd(w[0]) : check_cwd(w[0]);
