@@ -62,6 +62,18 @@ skiff_code skiff_queue_position(skiff_cluster* cluster, const char* name_space, 
   });
 }
 
+skiff_code skiff_queue_job_status(skiff_cluster* cluster, const char* name_space, const char* name,
+                                  const char* job, char** status, skiff_error** error) {
+  return skiff::capi::Guard(error, [&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Queue queue, QueueOfArguments(cluster, name_space, name));
+    SKIFF_RETURN_IF_ERROR(skiff::capi::Check(
+        {skiff::capi::Text("job", job), skiff::capi::Pointer("status", status)}));
+    SKIFF_ASSIGN_OR_RETURN(const std::string json, queue.StatusJson(job));
+    *status = skiff::capi::CopyOut(json);
+    return absl::OkStatus();
+  });
+}
+
 skiff_code skiff_queue_delete(skiff_cluster* cluster, const char* name_space, const char* name,
                               skiff_error** error) {
   return skiff::capi::Guard(error, [&]() -> absl::Status {

@@ -970,7 +970,7 @@ SKIFF_API void skiff_options_set_test_api(skiff_options* options, int on);
  * disruption-controller, endpoints-controller, endpointslice-controller,
  * endpointslice-mirroring-controller, ephemeral-volume-controller, event-ttl, garbage-collector,
  * horizontal-pod-autoscaler, ingress-status-controller, job-controller,
- * job-queue-controller,
+ * job-queue-controller, node-feature-controller,
  * kube-apiserver-serving-clustertrustbundle-publisher-controller,
  * podcertificaterequest-cleaner-controller, local-path-provisioner,
  * local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
@@ -1335,6 +1335,11 @@ SKIFF_API skiff_code skiff_queue_status(skiff_cluster* cluster, const char* name
 SKIFF_API skiff_code skiff_queue_position(skiff_cluster* cluster, const char* name_space,
                                           const char* name, const char* job, int64_t* position,
                                           skiff_error** error);
+/* As skiff_queue_status, with the Job's "position" and the "reason" why it waits, which is empty
+ * once it has been admitted. NOT_FOUND also if the queue has no such Job. */
+SKIFF_API skiff_code skiff_queue_job_status(skiff_cluster* cluster, const char* name_space,
+                                            const char* name, const char* job, char** status,
+                                            skiff_error** error);
 /* Running Jobs continue, and waiting ones stay suspended. OK if there is no such queue. Blocks. */
 SKIFF_API skiff_code skiff_queue_delete(skiff_cluster* cluster, const char* name_space,
                                         const char* name, skiff_error** error);

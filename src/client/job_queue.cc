@@ -18,6 +18,7 @@ namespace {
 
 // So many Jobs behind one that does not fit are examined for whether they can pass it.
 constexpr int kQueueLookahead = 256;
+constexpr char kUnknownRequests[] = "unknown: ";
 
 template <typename Map>
 std::string QueueTextAt(const Map& map, const char* key) {
@@ -48,8 +49,7 @@ bool HasJobEnded(const batchv1::Job& job) {
   });
 }
 
-// What the pods that run at one time request together.
-api::ResourceAmounts DemandOfJob(const batchv1::JobSpec& job) {
+api::ResourceAmounts RequestsOfTemplate(const batchv1::JobSpec& job) {
   corev1::PodSpec spec = job.template_().spec();
   // A template is not defaulted as its pods are: a limit stands for a missing request.
   const auto complete = [](corev1::ResourceRequirements* resources) {
@@ -60,8 +60,35 @@ api::ResourceAmounts DemandOfJob(const batchv1::JobSpec& job) {
   }
   api::ResourceAmounts each = api::PodRequests(spec);
   each.merge(api::AmountsOf(spec.resources().limits()));
-  int32_t pods = job.parallelism();
-  if (job.has_completions()) pods = std::min(pods, job.completions());
+  std::erase_if(each, [](const auto& entry) { return entry.second.IsZero(); });
+  return each;
+}
+
+std::string RecordedRequests(const metav1::ObjectMeta& job) {
+  return QueueTextAt(job.annotations(), kQueueRequestsAnnotation);
+}
+
+api::ResourceAmounts RequestsOfEachPod(const batchv1::Job& job) {
+  const std::string text = RecordedRequests(job.metadata());
+  api::ResourceAmounts each;
+  if (text == "none") return each;
+  if (absl::StartsWith(text, kUnknownRequests)) return RequestsOfTemplate(job.spec());
+  for (const absl::string_view part : absl::StrSplit(text, ',')) {
+    const std::pair<std::string, std::string> request = absl::StrSplit(part, '=');
+    const auto amount = api::Quantity::Parse(request.second);
+    if (!amount.ok() || amount->Sign() < 0) return RequestsOfTemplate(job.spec());
+    each[request.first] = *amount;
+  }
+  return each;
+}
+
+// What the pods that can still run at one time request together.
+api::ResourceAmounts DemandOfJob(const batchv1::Job& job) {
+  api::ResourceAmounts each = RequestsOfEachPod(job);
+  int32_t pods = job.spec().parallelism();
+  if (job.spec().has_completions()) {
+    pods = std::min(pods, job.spec().completions() - job.status().succeeded());
+  }
   api::ResourceAmounts sum;
   for (; pods > 0; pods /= 2) {  // Quantities can only be added.
     if (pods % 2 == 1) api::AddAmounts(each, &sum);
@@ -69,6 +96,13 @@ api::ResourceAmounts DemandOfJob(const batchv1::JobSpec& job) {
   }
   std::erase_if(sum, [](const auto& entry) { return entry.second.IsZero(); });
   return sum;
+}
+
+bool HaveSameDemand(const batchv1::Job& a, const batchv1::Job& b) {
+  return a.metadata().uid() == b.metadata().uid() &&
+         a.metadata().generation() == b.metadata().generation() &&
+         a.status().succeeded() == b.status().succeeded() &&
+         RecordedRequests(a.metadata()) == RecordedRequests(b.metadata());
 }
 
 bool IsRequestableResource(absl::string_view name) {
@@ -168,6 +202,19 @@ std::vector<api::FieldError> CheckQueueFields(const google::protobuf::Message& o
   return errors;
 }
 
+std::string EncodePodRequests(const batchv1::Job& job,
+                              const absl::StatusOr<api::ResourceAmounts>& requests) {
+  if (!requests.ok()) return absl::StrCat(kUnknownRequests, requests.status().message());
+  api::ResourceAmounts each = *requests;
+  std::erase_if(each, [](const auto& entry) { return entry.second.IsZero(); });
+  if (each == RequestsOfTemplate(job.spec())) return "";
+  std::string text;
+  for (const auto& [name, amount] : each) {
+    absl::StrAppend(&text, text.empty() ? "" : ",", name, "=", amount.ToString());
+  }
+  return text.empty() ? "none" : text;
+}
+
 bool JobQueue::ByArrival::operator()(const Entry* a, const Entry* b) const {
   return std::tie(a->arrival, a->job->meta().name()) < std::tie(b->arrival, b->job->meta().name());
 }
@@ -190,15 +237,18 @@ void JobQueue::Put(const api::ObjectPtr& job) {
   auto before = entries_.extract(meta.name());
   if (before) Unindex(before.mapped());
   if (HasJobEnded(typed) || (typed.spec().suspend() && meta.has_deletion_timestamp())) return;
-  const bool same_spec = before && before.mapped().job->meta().uid() == meta.uid() &&
-                         before.mapped().job->meta().generation() == meta.generation();
+  const bool same_demand = before && HaveSameDemand(before.mapped().job->As<batchv1::Job>(), typed);
+  const std::string recorded = RecordedRequests(meta);
+  absl::string_view cause = recorded;
+  if (!absl::ConsumePrefix(&cause, kUnknownRequests)) cause = "";
   Entry& entry = entries_[meta.name()] = {
       job,
       typed.spec().suspend(),
       QueueTextAt(meta.annotations(), kQueueUserAnnotation),
       AnnotatedNumber(meta, kQueuePriorityAnnotation),
       std::min(AnnotatedNumber(meta, kQueueArrivalAnnotation), INT64_MAX / 2),
-      same_spec ? std::move(before.mapped().demand) : DemandOfJob(typed.spec())};
+      same_demand ? std::move(before.mapped().demand) : DemandOfJob(typed),
+      std::string(cause)};
   last_arrival_ = std::max(last_arrival_, entry.arrival);
   Index(entry);
 }
@@ -212,7 +262,8 @@ void JobQueue::Index(const Entry& entry) {
     ++running_;
     CountForUser(entry.user, 1, &running_by_user_);
     api::AddAmounts(entry.demand, &used_);
-  } else if (!ScarceResource({}, entry.demand).empty()) {
+  } else if (!ScarceResource({}, entry.demand).empty() ||
+             (!entry.unmeasured.empty() && !definition_.resources.empty())) {
     oversized_.insert(&entry);
   } else {
     lines_[entry.priority][entry.user].insert(&entry);
@@ -352,6 +403,38 @@ std::string JobQueue::WhyOversized(const std::string& name) const {
   if (resource.empty()) return "";
   return absl::StrCat("it requests ", resource, " ", demand.at(resource).ToString(),
                       " and the limit is ", definition_.resources.at(resource).ToString());
+}
+
+int64_t JobQueue::oversized() const {
+  return std::count_if(oversized_.begin(), oversized_.end(), [this](const Entry* entry) {
+    return !ScarceResource({}, entry->demand).empty();
+  });
+}
+
+std::string JobQueue::WhyUnmeasured(const std::string& name) const {
+  return definition_.resources.empty() ? "" : entries_.at(name).unmeasured;
+}
+
+std::string JobQueue::WhyWaiting(const std::string& name) const {
+  if (FindWaiting(name) == nullptr) return "";
+  if (const std::string why = WhyOversized(name); !why.empty()) return "it can never fit: " + why;
+  if (const std::string why = WhyUnmeasured(name); !why.empty()) {
+    return "its pod cannot be created: " + why;
+  }
+  const int64_t position = Position(name);
+  const std::string place = absl::StrCat("it is at position ", position, " of ", waiting());
+  if (definition_.max_running == 0) return place + ", and the queue is paused (max-running is 0)";
+  if (running_ >= definition_.max_running.value_or(INT64_MAX)) {
+    return absl::StrCat(place, ", with ", running_, " running of at most ",
+                        *definition_.max_running);
+  }
+  const api::ResourceAmounts& demand = entries_.at(name).demand;
+  if (const std::string resource = ScarceResource(used_, demand); !resource.empty()) {
+    return absl::StrCat(place, " and requests ", resource, " ", demand.at(resource).ToString(),
+                        ", with ", used_.at(resource).ToString(), " of ",
+                        definition_.resources.at(resource).ToString(), " in use");
+  }
+  return position > 1 ? place + ", and what is free is reserved for the Jobs before it" : place;
 }
 
 }  // namespace skiff::client

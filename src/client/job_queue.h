@@ -25,6 +25,9 @@ inline constexpr char kQueuePriorityAnnotation[] = "skiff.dev/queue-priority";
 inline constexpr char kQueueUserAnnotation[] = "skiff.dev/queue-user";
 // The API server sets it to the store's revision, because creation times have whole seconds.
 inline constexpr char kQueueArrivalAnnotation[] = "skiff.dev/queue-arrival";
+// What one pod requests, where that differs from the template: "cpu=1,memory=1Gi", "none", or
+// "unknown: CAUSE". The queue controller sets it.
+inline constexpr char kQueueRequestsAnnotation[] = "skiff.dev/queue-pod-requests";
 
 // Of the ConfigMap that defines a queue.
 inline constexpr char kQueueNamePrefix[] = "skiff-queue-";
@@ -52,6 +55,11 @@ std::string EncodeQueueTurns(const QueueTurns& turns);
 // Checks a queue's ConfigMap and a queued Job. Other objects have no errors.
 std::vector<api::FieldError> CheckQueueFields(const google::protobuf::Message& object);
 
+// Returns the value of kQueueRequestsAnnotation for a Job whose pods each request `requests`, or ""
+// if it needs none.
+std::string EncodePodRequests(const batchv1::Job& job,
+                              const absl::StatusOr<api::ResourceAmounts>& requests);
+
 class JobQueue {
  public:
   struct Admission {
@@ -77,11 +85,16 @@ class JobQueue {
   std::vector<std::string> WaitingNames() const;
   // Returns why a Job exceeds the limits even when it runs alone, or "".
   std::string WhyOversized(const std::string& name) const;
+  // Returns why the requests of a Job's pods are unknown, if the limits depend on them, or "".
+  std::string WhyUnmeasured(const std::string& name) const;
+  // Returns why a Job has not been admitted, or "" if it is not waiting.
+  std::string WhyWaiting(const std::string& name) const;
 
   bool empty() const { return entries_.empty(); }
+  bool contains(const std::string& name) const { return entries_.contains(name); }
   int64_t running() const { return running_; }
   int64_t waiting() const { return std::ssize(entries_) - running_; }
-  int64_t oversized() const { return std::ssize(oversized_); }
+  int64_t oversized() const;
   const api::ResourceAmounts& used() const { return used_; }
 
  private:
@@ -92,6 +105,7 @@ class JobQueue {
     int64_t priority = 0;
     int64_t arrival = 0;
     api::ResourceAmounts demand;
+    std::string unmeasured;  // Why `demand` is only that of the template.
   };
   struct ByArrival {
     bool operator()(const Entry* a, const Entry* b) const;
@@ -110,7 +124,7 @@ class JobQueue {
   QueueDefinition definition_;
   std::map<std::string, Entry> entries_;                                  // By name.
   std::map<int64_t, std::map<std::string, Line>, std::greater<>> lines_;  // By priority and user.
-  Line oversized_;
+  Line oversized_;                                  // With the unmeasured ones.
   std::map<std::string, int64_t> waiting_by_user_;  // Of those in `lines_`.
   std::map<std::string, int64_t> running_by_user_;
   int64_t running_ = 0;

@@ -55,7 +55,9 @@ absl::StatusOr<api::JsonValue> ReportQueue(const api::Object& definition,
   out.Member("waiting") = JsonValue::Number(queue.waiting());
   out.Member("oversized") = JsonValue::Number(queue.oversized());
   out.Member("used") = AmountsAsJson(queue.used());
-  if (!job.empty()) out.Member("position") = JsonValue::Number(queue.Position(job));
+  if (job.empty()) return out;
+  out.Member("position") = JsonValue::Number(queue.Position(job));
+  out.Member("reason") = JsonValue::String(queue.WhyWaiting(job));
   return out;
 }
 

@@ -16,7 +16,8 @@ absl::Status CheckQueueName(const std::string& name);
 absl::Status NoSuchQueue(const std::string& name_space, const std::string& name);
 
 // Returns a QueueStatus (docs/queue.md). `definition` is the queue's ConfigMap, and `jobs` are the
-// Jobs with its label. With a `job`, the result has its position; kNotFound: it is not among them.
+// Jobs with its label. With a `job`, the result has its position and why it waits;
+// kNotFound: it is not among them.
 absl::StatusOr<api::JsonValue> ReportQueue(const api::Object& definition,
                                            const std::vector<api::ObjectPtr>& jobs,
                                            const std::string& job);

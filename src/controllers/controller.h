@@ -33,6 +33,10 @@ struct ControllerSettings {
   api::ClusterNetwork network;
   client::QueryMetrics query_metrics = nullptr;  // Null: there are no metrics.
   std::string authority_pem = "";  // The API server's CA certificate; empty if it does not listen.
+  // Returns a new object as defaults and mutating admission would leave it, and stores nothing.
+  // Null: there is no admission.
+  std::function<void(api::MessagePtr object, Executor* reply_on, client::Callback<api::ObjectPtr>)>
+      preview_create = nullptr;
 };
 
 // What a controller's constructor receives. Everything pointed to outlives the controller.

@@ -71,6 +71,13 @@ class Runner {
   ~Runner();
 
   void Enqueue(const std::string& key);
+  // For a reconcile that starts a request of its own and plans no writes. Until Resume, the key is
+  // not reconciled and the runner is not settled.
+  void Suspend(const std::string& key) { in_flight_.insert(key); }
+  void Resume(const std::string& key) {
+    in_flight_.erase(key);
+    Enqueue(key);
+  }
   // What a quota or a policy refuses must hold up nothing else: after a refusal the plan is made
   // again without new objects, and then with one, two, four. To be asked by `reconcile`, which
   // heeds it then.

@@ -20,6 +20,10 @@ TEST(AJobWaitsUntilItsQueueHasRoom) {
   OK(skiff_queue_status(c, NULL, "q", &status, &error));
   CHECK(status != NULL && strstr(status, "\"waiting\":1") != NULL);
   skiff_string_free(status);
+  FAILS(SKIFF_TIMEOUT, "waits in queue \"q\"", skiff_wait_job(c, NULL, "a", 10, &status, &error));
+  OK(skiff_queue_job_status(c, NULL, "q", "a", &status, &error));
+  CHECK(status != NULL && strstr(status, "paused") != NULL);
+  skiff_string_free(status);
 
   OK(skiff_queue_define(c, NULL, "q", -1, NULL, &error));
   OK(skiff_wait(c, "job", NULL, "a", "jsonpath={.status.active}=1", SOON_MS, &error));

@@ -76,6 +76,10 @@ class Backend(ABC):
               fields: str | None = None) -> EventStream: ...
 
     @abstractmethod
+    def _why_queued(self, name: str, job: str, namespace: str) -> str:
+        """Returns why the queue `name` has not admitted the Job."""
+
+    @abstractmethod
     def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
                   offset: int = 0) -> Stream[bytes]: ...
 

@@ -60,10 +60,21 @@ def _pod_state(backend: Backend, pod: Object, should_end: bool) -> str:
     return text
 
 
+def _suspension(backend: Backend, meta: Object) -> str:
+    queue = meta.get("labels", {}).get("skiff.dev/queue")
+    if not queue:
+        return "the Job is suspended"
+    try:
+        why = backend._why_queued(queue, meta["name"], meta["namespace"])
+    except errors.SkiffError as error:
+        why = str(error)
+    return f'the Job is suspended and waits in queue "{queue}"' + (f": {why}" if why else "")
+
+
 def _causes(backend: Backend, subject: Object) -> list[str]:
     is_job = subject.get("kind") == "Job"
     if is_job and subject["spec"].get("suspend"):
-        return ["the Job is suspended"]
+        return [_suspension(backend, subject["metadata"])]
     pods = [subject] if subject.get("kind") == "Pod" else pods_of(backend, subject)
     active = [pod for pod in pods
               if pod.get("status", {}).get("phase") not in ("Succeeded", "Failed")]

@@ -120,6 +120,10 @@ class Embedded(Harness, Client):
         report: Object = self._ask(lib.skiff_queue_status, text(namespace), text(name))
         return report
 
+    def _why_queued(self, name: str, job: str, namespace: str) -> str:
+        report = self._ask(lib.skiff_queue_job_status, text(namespace), text(name), text(job))
+        return str(report["reason"])
+
     def _queue_position(self, name: str, job: str, namespace: str) -> int:
         out = ctypes.c_int64()
         self._call(lib.skiff_queue_position, text(namespace), text(name), text(job),

@@ -157,6 +157,7 @@ _FUNCTIONS = {
     "skiff_queue_define": (_I, _V, _S, _S, _L, _S, _PV),
     "skiff_queue_status": (_I, _V, _S, _S, _PV, _PV),
     "skiff_queue_position": (_I, _V, _S, _S, _S, ctypes.POINTER(ctypes.c_int64), _PV),
+    "skiff_queue_job_status": (_I, _V, _S, _S, _S, _PV, _PV),
     "skiff_queue_delete": (_I, _V, _S, _S, _PV),
     "skiff_options_set_join": (None, _V, _S, _S),
     "skiff_options_set_node": (None, _V, _S, _S),

@@ -170,6 +170,10 @@ class Connection(Client):
                                           "Skiff's controller, in a version that has it")
         return report
 
+    def _why_queued(self, name: str, job: str, namespace: str) -> str:
+        report = self._queue_status(name, namespace, job)
+        return str(report.get("reason", f"it is at position {report['position']}"))
+
     def _queue_position(self, name: str, job: str, namespace: str) -> int:
         return int(self._queue_status(name, namespace, job)["position"])
 

@@ -12,6 +12,7 @@
 #include "api/yaml_duplicates.h"
 #include "apiserver/rest/ownership.h"
 #include "base/status.h"
+#include "client/queue_reapply.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -186,6 +187,7 @@ absl::StatusOr<PlannedApply> PlanApply(const PatchRequest& request, const api::O
   if (scale) {
     SKIFF_ASSIGN_OR_RETURN(config, OfScaled(request, config));
   }
+  if (current != nullptr) client::KeepAdmissionInApply(*current, request.manager, &config);
   SKIFF_ASSIGN_OR_RETURN(api::Applied applied, Apply(request, config, current, now));
   PlannedApply out;
   SKIFF_RETURN_IF_ERROR(CheckTwice(request, json, &out.warnings));

@@ -19,6 +19,7 @@
 #include "apiserver/custom/definition_check.h"
 #include "apiserver/rest/ownership.h"
 #include "base/status.h"
+#include "client/queue_reapply.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 #include "k8s.io/api/policy/v1/generated.pb.h"
@@ -480,6 +481,10 @@ absl::Status Planner::Create(client::Write&& write) {
   request.name = meta->name();
   PrepareCreate(env_, write.object.get());
   Complete(env_, write.object.get());
+  if (env_.dry_run && write.admitted) {  // The caller only asks what mutation makes of the object.
+    Put(store::Key(resource, request.name_space, request.name), nullptr, std::move(write.object));
+    return absl::OkStatus();
+  }
   SKIFF_RETURN_IF_ERROR(FinishCreate(env_, write.object.get()));
   SKIFF_RETURN_IF_ERROR(Verdict(resource, meta->name(), CheckNew(env_, *write.object)));
   Warn(*write.object, nullptr);
@@ -669,6 +674,9 @@ absl::Status Planner::UpdateMain(const api::ObjectPtr& old, const std::string& k
                                        &old->message(), write.subresource);
   request.write = &write;
   Complete(env_, object.get());
+  if (!env_.owners_settled) {
+    client::KeepAdmissionInUpdate(old->message(), write.manager, object.get());
+  }
   RecordOwner(env_, write.manager, write.subresource, old->message(), object.get());
   SKIFF_RETURN_IF_ERROR(Mutate(*env_.plugins, request, object.get()));
   SKIFF_RETURN_IF_ERROR(CheckIdentity(resource, *meta, old->meta()));

@@ -29,6 +29,19 @@ bool MayHaveCertificate(const apiserver::Authorizer& authorizer,
   return authorizer.Authorize(asked).allowed();
 }
 
+void PreviewCreate(apiserver::Server* server, api::MessagePtr object, Executor* reply_on,
+                   client::Callback<api::ObjectPtr> done) {
+  std::vector<client::Write> writes;
+  writes.push_back(client::Write::Create(std::move(object)));
+  writes[0].admitted = true;  // A quota that is used up now must not hide the result.
+  server->Write(client::By("kube-controller-manager", std::move(writes)), {.dry_run = true},
+                reply_on,
+                [done = std::move(done)](absl::StatusOr<apiserver::Written> written) mutable {
+                  if (!written.ok()) return std::move(done)(written.status());
+                  std::move(done)(written->items.at(0).object);
+                });
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Open(ControlPlaneOptions options,
@@ -162,7 +175,8 @@ void ControlPlane::StartLoops() {
       controllers::ControllerSettings{
           .network = options_.network,
           .query_metrics = std::bind_front(apiserver::QueryMetricsApi, server_.get()),
-          .authority_pem = options_.tokens->authority_pem()});
+          .authority_pem = options_.tokens->authority_pem(),
+          .preview_create = std::bind_front(PreviewCreate, server_.get())});
   scheduler_ = std::make_unique<scheduler::Scheduler>(
       server_.get(), scheduler_loop_.get(),
       /*record=*/nullptr, Logger(sink_, "scheduler"), metrics_, options_.scheduling);

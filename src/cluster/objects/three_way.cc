@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/field_lookup.h"
+#include "client/queue_reapply.h"
 
 namespace skiff::cluster {
 namespace {
@@ -152,6 +153,7 @@ JsonValue ThreeWayPatch(const JsonValue& last, const JsonValue& applied, const J
   for (const auto& [name, value] : last.entries()) {
     if (wants.Find(name) == nullptr) out.entries().emplace_back(name, JsonValue());
   }
+  if (type == batchv1::Job::descriptor()) client::KeepAdmissionInPatch(last, live, &out);
   return out;
 }
 

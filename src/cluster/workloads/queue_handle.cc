@@ -1,4 +1,6 @@
 // skiff::Queue of include/skiff/queue.h.
+#include "cluster/workloads/queue_handle.h"
+
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -24,6 +26,20 @@ std::map<std::string, std::string> QueueAmountsOf(const api::JsonValue& amounts)
 
 }  // namespace
 
+absl::StatusOr<api::JsonValue> cluster::ReadQueueReport(Objects& objects,
+                                                        const std::string& name_space,
+                                                        const std::string& queue,
+                                                        const std::string& job) {
+  const std::string field = absl::StrCat("metadata.name=", client::kQueueNamePrefix, queue);
+  const std::string label = absl::StrCat(client::kQueueLabel, "=", queue);
+  SKIFF_ASSIGN_OR_RETURN(const auto maps,
+                         objects.List(ListQuery{"configmaps", name_space, "", field}));
+  SKIFF_ASSIGN_OR_RETURN(const auto jobs,
+                         objects.List(ListQuery{"jobs.batch", name_space, label, ""}));
+  if (maps.items.empty()) return client::NoSuchQueue(name_space, queue);
+  return client::ReportQueue(*maps.items[0], jobs.items, job);
+}
+
 absl::Status Queue::Define(const QueueLimits& limits) const {
   SKIFF_RETURN_IF_ERROR(client::CheckQueueName(name_));
   const std::string resources = absl::StrJoin(limits.resources, ",", absl::PairFormatter("="));
@@ -41,18 +57,11 @@ absl::StatusOr<std::string> Queue::StatusJson(const std::string& job) const {
   auto* const calls = dynamic_cast<cluster::WorkloadCalls*>(cluster_);
   if (calls == nullptr) return absl::InvalidArgumentError("a queue needs an open cluster");
   const std::string home = name_space_.empty() ? "default" : name_space_;
-  client::ListResult maps;
-  client::ListResult jobs;
+  api::JsonValue report;
   SKIFF_RETURN_IF_ERROR(calls->WithParts([&](const auto& parts) -> absl::Status {
-    const std::string field = absl::StrCat("metadata.name=", client::kQueueNamePrefix, name_);
-    const std::string label = absl::StrCat(client::kQueueLabel, "=", name_);
-    SKIFF_ASSIGN_OR_RETURN(maps, parts.objects.List(ListQuery{"configmaps", home, "", field}));
-    SKIFF_ASSIGN_OR_RETURN(jobs, parts.objects.List(ListQuery{"jobs.batch", home, label, ""}));
+    SKIFF_ASSIGN_OR_RETURN(report, cluster::ReadQueueReport(parts.objects, home, name_, job));
     return absl::OkStatus();
   }));
-  if (maps.items.empty()) return client::NoSuchQueue(home, name_);
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue report,
-                         client::ReportQueue(*maps.items[0], jobs.items, job));
   return report.ToString();
 }
 

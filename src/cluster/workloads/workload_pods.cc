@@ -11,6 +11,8 @@
 #include "api/time.h"
 #include "apiserver/http/pod_host.h"
 #include "base/status.h"
+#include "client/queue_report.h"
+#include "cluster/workloads/queue_handle.h"
 
 namespace skiff::cluster {
 namespace {
@@ -135,6 +137,16 @@ std::string ExplainOnePod(Objects& objects, const corev1::Pod& pod, bool never_e
   return text;
 }
 
+std::string ExplainSuspension(Objects& objects, const metav1::ObjectMeta& job) {
+  const std::string queue = client::QueueOfJob(job);
+  if (queue.empty()) return "the Job is suspended";
+  std::string text = absl::StrCat("the Job is suspended and waits in queue \"", queue, "\"");
+  const auto report = ReadQueueReport(objects, job.namespace_(), queue, job.name());
+  if (report.ok()) return ReasonAndMessage(text, report->TextOf("reason"));
+  if (absl::IsNotFound(report.status())) absl::StrAppend(&text, ": ", report.status().message());
+  return text;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<api::ObjectPtr>> PodsOfWorkload(Objects& objects,
@@ -201,7 +213,9 @@ std::string ExplainPods(Objects& objects, const ObjectRef& subject, bool simulat
   const auto found = objects.Get(subject);
   if (!found.ok()) return "";
   const bool is_job = (*found)->message().GetDescriptor() == batchv1::Job::descriptor();
-  if (is_job && (*found)->As<batchv1::Job>().spec().suspend()) return "the Job is suspended";
+  if (is_job && (*found)->As<batchv1::Job>().spec().suspend()) {
+    return ExplainSuspension(objects, (*found)->meta());
+  }
   auto pods = PodsOfWorkload(objects, *found).value_or(std::vector<api::ObjectPtr>());
   std::erase_if(pods,
                 [](const api::ObjectPtr& pod) { return PodHasEnded(pod->As<corev1::Pod>()); });

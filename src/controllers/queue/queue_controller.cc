@@ -4,6 +4,9 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "api/storage.h"
+#include "controllers/queue/request_meter.h"
+#include "k8s.io/api/admissionregistration/v1/generated.pb.h"
 
 namespace skiff::controllers {
 namespace {
@@ -15,7 +18,8 @@ constexpr size_t kLongestQueueTurns = 200 << 10;
 
 class JobQueueController final : public Reconciler {
  public:
-  explicit JobQueueController(const ControllerContext& context) : runner_(context.runner) {
+  explicit JobQueueController(const ControllerContext& context)
+      : context_(context), runner_(context.runner) {
     context.informers->Of<batchv1::Job>().AddHandler(
         [this](const api::ObjectPtr& before, const api::ObjectPtr& now) { OnJob(before, now); });
     context.informers->Of<corev1::ConfigMap>().AddHandler(
@@ -23,6 +27,19 @@ class JobQueueController final : public Reconciler {
           if (before != nullptr || now != nullptr)
             OnConfigMap(now != nullptr ? *now : *before, now);
         });
+    context.informers->Of<corev1::Pod>().AddHandler(
+        [this](const api::ObjectPtr& before, const api::ObjectPtr& now) { OnPod(before, now); });
+    for (const api::ResourceInfo* resource :
+         {&api::ResourceOf<corev1::LimitRange>(), &api::ResourceOf<nodev1::RuntimeClass>(),
+          &api::ResourceOf<admissionregistrationv1::MutatingAdmissionPolicy>(),
+          &api::ResourceOf<admissionregistrationv1::MutatingAdmissionPolicyBinding>(),
+          &api::ResourceOf<admissionregistrationv1::MutatingWebhookConfiguration>()}) {
+      context.informers->Of(*resource).AddHandler(
+          [this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+            const api::ObjectPtr& object = now != nullptr ? now : before;
+            if (object != nullptr) OnAdmissionChanged(object->meta().namespace_());
+          });
+    }
   }
 
   Plan Reconcile(const std::string& key) override {
@@ -33,17 +50,34 @@ class JobQueueController final : public Reconciler {
       runner_->Enqueue(key);
       return warnings;
     }
-    if (state.definition != nullptr) return PlanAdmissions(*state.definition, state.jobs);
-    if (state.jobs.empty()) queues_.erase(found);
-    return {};
+    if (state.definition == nullptr) {
+      if (state.jobs.empty()) queues_.erase(found);
+      return {};
+    }
+    if (Plan records = state.meter.PlanRecords(); !records.writes.empty()) return records;
+    const bool limits_resources = !state.jobs.definition().resources.empty();
+    if (limits_resources && state.meter.StartDryRuns(state.jobs.Admit(kAdmissionsPerPlan).jobs)) {
+      return {};
+    }
+    Plan plan = PlanAdmissions(*state.definition, state.jobs);
+    if (limits_resources) plan.WakeAt(state.meter.retry_at());
+    return plan;
   }
 
  private:
   struct State {
+    State(const ControllerContext& context, const ActiveJobPods& pods, const std::string& key)
+        : meter(context, pods, key) {}
+
+    RequestMeter meter;
     api::ObjectPtr definition;  // Null: only Jobs name this queue.
     client::JobQueue jobs;
     std::set<std::string> unchecked;  // Waiting Jobs that may need a warning.
   };
+
+  State& StateOf(const std::string& key) {
+    return queues_.try_emplace(key, context_, pods_, key).first->second;
+  }
 
   static std::string KeyOfQueue(const api::Object& object, const std::string& queue) {
     return queue.empty() ? "" : absl::StrCat(object.meta().namespace_(), "/", queue);
@@ -56,23 +90,69 @@ class JobQueueController final : public Reconciler {
     const std::string old_key = key_of(before);
     const std::string key = key_of(now);
     if (!old_key.empty() && old_key != key) {
-      queues_[old_key].jobs.Erase(before->meta().name());
+      StateOf(old_key).jobs.Erase(before->meta().name());
+      StateOf(old_key).meter.Forget(before->meta().name());
       runner_->Enqueue(old_key);
     }
     if (key.empty()) return;
-    State& state = queues_[key];
+    State& state = StateOf(key);
     state.jobs.Put(now);
-    if (old_key != key || before->meta().uid() != now->meta().uid() ||
-        before->meta().generation() != now->meta().generation()) {
-      state.unchecked.insert(now->meta().name());
+    const std::string& name = now->meta().name();
+    const auto requests = [](const api::ObjectPtr& job) {
+      return api::AnnotationValue(job->meta(), client::kQueueRequestsAnnotation);
+    };
+    const bool is_new = old_key != key || before->meta().uid() != now->meta().uid();
+    const bool changed = is_new || before->meta().generation() != now->meta().generation();
+    if (changed || requests(before) != requests(now)) state.unchecked.insert(name);
+    if (!state.jobs.contains(name)) {
+      state.meter.Forget(name);
+    } else if (is_new || (changed && now->As<batchv1::Job>().spec().suspend())) {
+      state.meter.Invalidate(*now);
     }
     runner_->Enqueue(key);
+  }
+
+  static const metav1::OwnerReference* JobOfActivePod(const api::ObjectPtr& pod) {
+    const metav1::OwnerReference* owner = pod == nullptr ? nullptr : ControllerOf(*pod);
+    return owner != nullptr && owner->kind() == "Job" && IsPodActive(pod->As<corev1::Pod>())
+               ? owner
+               : nullptr;
+  }
+
+  void OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
+    const metav1::OwnerReference* const old_owner = JobOfActivePod(before);
+    if (old_owner != nullptr) {
+      auto& siblings = pods_[old_owner->uid()];
+      siblings.erase(before->meta().name());
+      if (siblings.empty()) pods_.erase(old_owner->uid());
+    }
+    const metav1::OwnerReference* const owner = JobOfActivePod(now);
+    if (owner == nullptr) return;
+    pods_[owner->uid()][now->meta().name()] = now;
+    if (old_owner != nullptr && before->meta().generation() == now->meta().generation()) return;
+    const api::ObjectPtr job = context_.informers->Of<batchv1::Job>().Get(
+        absl::StrCat(now->meta().namespace_(), "/", owner->name()));
+    const std::string key = job == nullptr ? "" : KeyOfQueue(*job, client::QueueOfJob(job->meta()));
+    if (key.empty()) return;
+    StateOf(key).meter.Invalidate(*job);
+    runner_->Enqueue(key);
+  }
+
+  // `name_space` is empty if the change concerns all namespaces.
+  void OnAdmissionChanged(const std::string& name_space) {
+    for (auto& [key, state] : queues_) {
+      if (!name_space.empty() && !key.starts_with(name_space + "/")) continue;
+      for (const std::string& name : state.jobs.WaitingNames()) {
+        state.meter.Invalidate(*state.jobs.FindWaiting(name));
+      }
+      runner_->Enqueue(key);
+    }
   }
 
   void OnConfigMap(const api::Object& map, const api::ObjectPtr& now) {
     const std::string key = KeyOfQueue(map, client::QueueOfConfigMap(map.meta()));
     if (key.empty()) return;
-    State& state = queues_[key];
+    State& state = StateOf(key);
     state.definition = now;
     std::vector<api::FieldError> ignored;  // The API server has refused what is invalid.
     if (now == nullptr ||
@@ -99,12 +179,18 @@ class JobQueueController final : public Reconciler {
         plan.events.push_back({job, "Warning", "ExceedsQueueLimit",
                                absl::StrCat("The Job can never fit queue \"", queue, "\": ", why,
                                             "; raise the limit, or delete the Job")});
+      } else if (const std::string cause = state->jobs.WhyUnmeasured(name); !cause.empty()) {
+        plan.events.push_back({job, "Warning", "FailedCreate",
+                               absl::StrCat("The Job waits in queue \"", queue,
+                                            "\" until its pod can be created: ", cause)});
       }
     }
     return plan;
   }
 
+  const ControllerContext context_;
   Runner* const runner_;
+  ActiveJobPods pods_;
   std::map<std::string, State> queues_;  // By "NAMESPACE/QUEUE".
 };
 

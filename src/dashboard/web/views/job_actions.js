@@ -16,6 +16,7 @@ const GENERATED = [
   'batch.kubernetes.io/cronjob-scheduled-timestamp',
   'kubectl.kubernetes.io/last-applied-configuration',
   'skiff.dev/queue-arrival',
+  'skiff.dev/queue-pod-requests',
 ];
 
 export const queueOf = job => job.metadata?.labels?.[QUEUE_LABEL];
