@@ -30,6 +30,7 @@ configs: {{e: *text, f: *text, g: *text}}
     "volume.yaml": f"services: {{other: {{{SLEEPER}, volumes: [db-data:/d]}}}}\n"
                    "volumes: {db-data: }",
     "service.yaml": f"services: {{my-db: {{{SLEEPER}}}}}",
+    "profile.yaml": f"services: {{my-db: {{{SLEEPER}}}, my_db: {{{SLEEPER}, profiles: [a]}}}}",
     "name.yaml": f"services: {{other: {{{SLEEPER}, container_name: store}}}}",
     "key.yaml": f"services: {{other: {{{SLEEPER}, secrets: [key]}}}}\n"
                 "secrets: {key: {content: two}}",
@@ -37,8 +38,9 @@ configs: {{e: *text, f: *text, g: *text}}
 
 
 class SharedProject(unittest.TestCase):
-    def compose(self, *words, code=0):
-        done = subprocess.run([SKIFF, "compose", "-p", "shop", *words], cwd=self.cluster.directory,
+    def compose(self, *words, code=0, project="shop"):
+        done = subprocess.run([SKIFF, "compose", "-p", project, *words],
+                              cwd=self.cluster.directory,
                               env={"HOME": str(self.cluster.directory), "PATH": os.environ["PATH"]},
                               text=True, capture_output=True, check=False)
         self.assertEqual(done.returncode, code, done.stderr)
@@ -89,6 +91,36 @@ class SharedProject(unittest.TestCase):
         self.assertEqual(self.names("persistentvolumeclaims"), "db-data")
         self.compose("-f", "one.yaml", "down", "-v")
         self.assertEqual(self.names("persistentvolumeclaims"), "")
+
+    def test_a_claim_that_records_no_names(self):
+        def forget():
+            self.cluster.call("PATCH", "/api/v1/namespaces/shop/persistentvolumeclaims/db-data", {
+                "metadata": {"annotations": {"skiff.dev/compose-name": None,
+                                             "skiff.dev/compose-project": None}}})
+        self.compose("-f", "one.yaml", "up", "-d")
+        forget()
+        self.assertIn("may hold another volume of service my-db",
+                      self.compose("-f", "volume.yaml", "up", "-d", code=1))
+        self.assertIn("claim db-data is kept",
+                      self.compose("-f", "volume.yaml", "down", "-v", "--remove-orphans"))
+        self.assertEqual(self.names("persistentvolumeclaims"), "db-data")
+        self.compose("-f", "one.yaml", "up", "-d")
+        forget()
+        self.compose("-f", "one.yaml", "down")
+        self.assertIn("holds the volume shop_db_data",
+                      self.compose("-f", "volume.yaml", "down", "-v"))
+        self.compose("-f", "one.yaml", "down", "-v")
+        self.assertEqual(self.names("persistentvolumeclaims"), "")
+
+    def test_similar_names_of_projects_and_of_disabled_services(self):
+        self.compose("-f", "one.yaml", "up", "-d")
+        self.compose("-f", "profile.yaml", "down", "--remove-orphans")
+        self.assertIn("project shop_ needs the name shop, which project shop has",
+                      self.compose("-f", "one.yaml", "up", "-d", project="shop_", code=1))
+        self.assertEqual(self.names("deployments"), "my-db")
+        self.compose("-f", "one.yaml", "down", project="Shop")
+        self.compose("-f", "one.yaml", "down", "-v", project="shop_", code=1)
+        self.assertEqual(self.names("persistentvolumeclaims"), "db-data")
 
     def test_commands_leave_other_files_alone(self):
         self.compose("--profile", "debug", "up", "-d")

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "api/add_ons.h"
@@ -20,6 +21,8 @@ namespace {
 using api::JsonValue;
 
 constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
+// On a claim or a workload: the project's own name. Several give the same DNS label.
+constexpr char kProjectAnnotation[] = "skiff.dev/compose-project";
 
 const std::string& LabelOf(const JsonValue& object, absl::string_view key) {
   return MemberOf(MemberOf(object, "metadata"), "labels").TextOf(key);
@@ -110,8 +113,32 @@ std::string DisplayText(const ContainerState& state) {
 absl::StatusOr<DeployedProject> DeployedProject::Open(const Common& common,
                                                       const Project& project) {
   SKIFF_ASSIGN_OR_RETURN(Session session, Session::Open(common));
-  return DeployedProject(std::move(session), DnsLabelOf(project.name),
-                         NamespaceOf(common, project));
+  DeployedProject out(std::move(session), project, NamespaceOf(common, project));
+  SKIFF_RETURN_IF_ERROR(out.CheckProjectName());
+  return out;
+}
+
+DeployedProject::DeployedProject(Session session, const Project& project, std::string name_space)
+    : session_(std::move(session)),
+      name_(DnsLabelOf(project.name)),
+      own_name_(absl::AsciiStrToLower(project.name)),
+      name_space_(std::move(name_space)) {}
+
+absl::Status DeployedProject::CheckProjectName() {
+  for (const char* kind : {"PersistentVolumeClaim", "Deployment", "DaemonSet", "Job"}) {
+    const absl::StatusOr<std::vector<JsonValue>> objects = List(kind);
+    // A command that changes this kind lists it again, and fails then.
+    if (absl::IsPermissionDenied(objects.status())) continue;
+    SKIFF_RETURN_IF_ERROR(objects.status());
+    for (const JsonValue& object : *objects) {
+      const std::string& other = AnnotationsOf(object).TextOf(kProjectAnnotation);
+      if (other.empty() || other == own_name_) continue;
+      return absl::AlreadyExistsError(absl::StrCat(
+          "project ", own_name_, " needs the name ", name_, ", which project ", other, " has for ",
+          kind, " ", NameOf(object), ": choose that project or another name with -p"));
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> DeployedProject::PathOf(const std::string& kind,
@@ -173,7 +200,23 @@ absl::Status DeployedProject::CreateNamespace() {
   return session_.client().Call("POST", path, body).status();
 }
 
-absl::Status DeployedProject::Apply(const JsonValue& object) {
+absl::Status DeployedProject::RecordNames(const JsonValue& claim, const std::string& volume) {
+  JsonValue missing = JsonValue::Object();
+  const auto add = [&](const char* key, const std::string& name) {
+    if (AnnotationsOf(claim).TextOf(key).empty()) missing.Member(key) = JsonValue::String(name);
+  };
+  add(kNameAnnotation, volume);
+  add(kProjectAnnotation, own_name_);
+  if (missing.entries().empty()) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf("PersistentVolumeClaim", NameOf(claim)));
+  const std::string patch =
+      absl::StrCat(R"({"metadata":{"annotations":)", missing.ToString(), "}}");
+  return Annotate(
+      session_.client().Call("PATCH", path, patch, "application/merge-patch+json").status(),
+      "PersistentVolumeClaim " + NameOf(claim));
+}
+
+absl::Status DeployedProject::Apply(JsonValue object) {
   const std::string label = absl::StrCat(object.TextOf("kind"), " ", NameOf(object));
   SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOf(object.TextOf("kind"), NameOf(object)));
   const absl::StatusOr<JsonValue> live = session_.client().GetJson(path);
@@ -182,14 +225,14 @@ absl::Status DeployedProject::Apply(const JsonValue& object) {
         label, " in namespace ", name_space_,
         " does not belong to this project: choose another namespace with -n, or mark it external"));
   }
-  // A claim may have been enlarged, and cannot shrink. One from an earlier version lacks its name.
+  const std::string own_name = AnnotationsOf(object).TextOf(kNameAnnotation);
+  // A claim may have been enlarged, and cannot shrink.
   if (live.ok() && object.TextOf("kind") == "PersistentVolumeClaim") {
-    if (!AnnotationsOf(*live).TextOf(kNameAnnotation).empty()) return absl::OkStatus();
-    const std::string patch =
-        absl::StrCat(R"({"metadata":{"annotations":)", AnnotationsOf(object).ToString(), "}}");
-    return Annotate(
-        session_.client().Call("PATCH", path, patch, "application/merge-patch+json").status(),
-        label);
+    return RecordNames(*live, own_name);
+  }
+  if (!own_name.empty()) {
+    object.Member("metadata").Member("annotations").Member(kProjectAnnotation) =
+        JsonValue::String(own_name_);
   }
   const auto reply =
       session_.client().Call("PATCH", path + "?fieldManager=skiff-compose&force=true",

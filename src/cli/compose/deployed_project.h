@@ -24,6 +24,7 @@ bool SleepUnlessInterrupted(absl::Duration duration);
 
 class DeployedProject {
  public:
+  // kAlreadyExists: the namespace has another project whose name gives the same DNS label.
   static absl::StatusOr<DeployedProject> Open(const Common& common, const Project& project);
 
   const std::string& name() const { return name_; }
@@ -42,7 +43,9 @@ class DeployedProject {
   bool DisablesNetworkPolicy();
   absl::Status CreateNamespace();
   // Server-side apply. kAlreadyExists: an object of that name is not the project's.
-  absl::Status Apply(const api::JsonValue& object);
+  absl::Status Apply(api::JsonValue object);
+  // Records the names of the project and of its volume on a claim from an earlier version.
+  absl::Status RecordNames(const api::JsonValue& claim, const std::string& volume);
   absl::Status Delete(const api::JsonValue& object);
   // Waits until `obstacle` returns "". After `timeout`, the error has its last text.
   static absl::Status Await(absl::Duration timeout,
@@ -57,14 +60,15 @@ class DeployedProject {
     int lines = 0;         // How many lines with this time were printed.
     std::string restarts;  // The container's count when they were.
   };
-  DeployedProject(Session session, std::string name, std::string name_space)
-      : session_(std::move(session)), name_(std::move(name)), name_space_(std::move(name_space)) {}
+  DeployedProject(Session session, const Project& project, std::string name_space);
+  absl::Status CheckProjectName();
   absl::StatusOr<std::string> PathOf(const std::string& kind, const std::string& name = "");
   absl::StatusOr<std::vector<api::JsonValue>> Select(const std::string& kind,
                                                      const std::string& selector);
 
   Session session_;
   std::string name_;
+  std::string own_name_;  // Before it was made a DNS label.
   std::string name_space_;
   std::map<std::string, LogPosition> logs_;  // By pod.
 };

@@ -35,6 +35,7 @@ absl::StatusOr<Membership> MembershipOf(const Project& project) {
     const std::string name = DnsLabelOf(entry["name"].Text(entry.key()));
     if (mounted.contains(entry.key()) && !out.external.contains("PersistentVolumeClaim/" + name)) {
       out.volumes[name] = VolumeNameOf(entry, project);
+      if (name != entry.key() || name.find('-') != std::string::npos) out.ambiguous.insert(name);
     }
   }
   SKIFF_RETURN_IF_ERROR(findings.error);

@@ -21,6 +21,8 @@ struct Membership {
   std::map<std::string, std::string> own_names;  // The enabled services' names in the files.
   // The claims that an enabled service mounts, unless they are external, with VolumeNameOf each.
   std::map<std::string, std::string> volumes;
+  // Those of the claims whose names may stand for another volume, as db-data does for db_data.
+  std::set<std::string> ambiguous;
   std::set<std::string> external;  // As "KIND/NAME". The project may have made them earlier.
 
   bool IsOrphan(const std::string& service) const {

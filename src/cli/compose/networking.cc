@@ -139,9 +139,13 @@ std::set<Port> PublishPorts(const Field& service, bool replicated, bool internal
 void AddNames(const Field& service, const Context& context, std::vector<api::JsonValue>* objects) {
   const std::string own = DnsLabelOf(service.key());
   std::set<std::string> names = {own};
-  const auto add = [&names](const Field& field, const std::string& name) {
+  const auto add = [&](const Field& field, const std::string& name) {
     if (name.empty()) return;
     const std::string label = *names.insert(DnsLabelOf(name)).first;
+    if (label != own && context.service_names.contains(label) && !context.services.contains(name)) {
+      return field.Note(
+          absl::StrCat("\"", name, "\" is ignored: another service has the name ", label));
+    }
     if (absl::EqualsIgnoreCase(label, name)) return;
     field.Note(
         absl::StrCat("\"", name, "\" is not a DNS label; other services find it as ", label));

@@ -79,11 +79,19 @@ absl::StatusOr<Removal> Removal::Open(DeployedProject* deployed, Membership memb
   }
   for (const JsonValue& workload : workloads) {
     const auto own = membership.own_names.find(ServiceOf(workload));
+    if (own == membership.own_names.end()) continue;
     // An orphan that may be removed is simply replaced.
-    if (orphans == Orphans::kRemove || own == membership.own_names.end()) continue;
+    if (orphans == Orphans::kRemove && !membership.disabled.contains(own->first)) continue;
     if (HasOtherName(workload, own->second)) membership.enabled.erase(own->first);
   }
   Removal out(deployed, std::move(membership), orphans, timeout);
+  for (const JsonValue& workload : workloads) {
+    const std::string& service = ServiceOf(workload);
+    if (!out.Covers(service)) AddReferences("", workload, service, &out.used_by_staying_);
+    if (out.membership_.enabled.contains(service)) {
+      AddReferences("", workload, service, &out.used_by_enabled_);
+    }
+  }
   std::erase_if(workloads, [&out](const JsonValue& one) { return out.Covers(ServiceOf(one)); });
   out.staying_ = std::move(workloads);
   return out;
@@ -144,6 +152,24 @@ absl::StatusOr<std::map<std::string, std::string>> Removal::RemainingUsers() {
   return out;
 }
 
+bool Removal::MayHoldOtherVolume(const JsonValue& claim) const {
+  return AnnotationsOf(claim).TextOf(kNameAnnotation).empty() &&
+         membership_.ambiguous.contains(NameOf(claim)) &&
+         !used_by_enabled_.contains(KindAndName(claim));
+}
+
+// Once the workloads are gone, nothing else shows whose a claim from an earlier version is.
+absl::Status Removal::RecordVolumeNames() {
+  SKIFF_ASSIGN_OR_RETURN(const auto claims, deployed_->List("PersistentVolumeClaim"));
+  for (const JsonValue& claim : claims) {
+    const auto own = membership_.volumes.find(NameOf(claim));
+    if (own == membership_.volumes.end() || !used_by_enabled_.contains(KindAndName(claim)))
+      continue;
+    SKIFF_RETURN_IF_ERROR(deployed_->RecordNames(claim, own->second));
+  }
+  return absl::OkStatus();
+}
+
 // A claim that is in use would be marked for deletion, and lose its data when its pod next ends.
 absl::Status Removal::DeleteVolumes(const std::map<std::string, std::string>& users) {
   if (const auto unknown = users.find(kAnyClaim); unknown != users.end()) {
@@ -166,6 +192,13 @@ absl::Status Removal::DeleteVolumes(const std::map<std::string, std::string>& us
                 << " uses it\n";
       continue;
     }
+    if (MayHoldOtherVolume(claim)) {
+      std::cerr << "Warning: claim " << NameOf(claim)
+                << " is kept, because it does not record whether it holds the volume "
+                << own->second << "; `skiff delete pvc " << NameOf(claim) << " -n "
+                << deployed_->name_space() << "` deletes it\n";
+      continue;
+    }
     SKIFF_RETURN_IF_ERROR(deployed_->Delete(claim));
     deleted.insert(NameOf(claim));
   }
@@ -179,6 +212,8 @@ absl::Status Removal::DeleteVolumes(const std::map<std::string, std::string>& us
 }
 
 absl::Status Removal::Down(bool volumes) {
+  const absl::Status recorded = RecordVolumeNames();
+  if (!absl::IsPermissionDenied(recorded)) SKIFF_RETURN_IF_ERROR(recorded);
   for (const char* kind : kWorkloadKinds) SKIFF_RETURN_IF_ERROR(DeleteKind(kind, {}));
   // The pods keep their names and their isolation while they stop.
   SKIFF_RETURN_IF_ERROR(deployed_->AwaitNoPods(
@@ -204,7 +239,15 @@ absl::Status Removal::CheckClaims(const Conversion& wanted) {
   SKIFF_ASSIGN_OR_RETURN(const auto claims, deployed_->List("PersistentVolumeClaim"));
   for (const JsonValue& claim : claims) {
     const auto own = own_names.find(KindAndName(claim));
-    if (own == own_names.end() || !HasOtherName(claim, own->second)) continue;
+    if (own == own_names.end()) continue;
+    const auto user = used_by_staying_.find(own->first);
+    if (user != used_by_staying_.end() && MayHoldOtherVolume(claim)) {
+      return absl::AlreadyExistsError(
+          absl::StrCat("volume ", own->second, " needs the claim ", NameOf(claim),
+                       ", which may hold another volume of service ", user->second,
+                       ": first run `up` for that service, which records the volume's name"));
+    }
+    if (!HasOtherName(claim, own->second)) continue;
     return absl::AlreadyExistsError(
         absl::StrCat("volume ", own->second, " needs the claim ", NameOf(claim),
                      ", which holds the volume ", AnnotationsOf(claim).TextOf(kNameAnnotation),

@@ -48,6 +48,9 @@ class Removal {
   absl::Status DeleteKind(const std::string& kind, const std::set<std::string>& kept);
   // For each "KIND/NAME" to which something that stays refers, the name of one such user.
   absl::StatusOr<std::map<std::string, std::string>> RemainingUsers();
+  // Whether nothing shows that a claim from an earlier version holds the loaded files' volume.
+  bool MayHoldOtherVolume(const api::JsonValue& claim) const;
+  absl::Status RecordVolumeNames();
   absl::Status DeleteVolumes(const std::map<std::string, std::string>& users);
   absl::Status CheckClaims(const Conversion& wanted);
   absl::Status CheckConflicts(const Conversion& wanted);
@@ -57,6 +60,9 @@ class Removal {
   const Orphans orphans_;
   const absl::Duration timeout_;
   std::vector<api::JsonValue> staying_;
+  // What the deployed workloads refer to, as in RemainingUsers.
+  std::map<std::string, std::string> used_by_enabled_;
+  std::map<std::string, std::string> used_by_staying_;
 };
 
 }  // namespace skiff::cli::compose
