@@ -120,7 +120,7 @@ void Socket::OnRead(ssize_t n, const char* bytes) {
   if (n == 0 || closing_) return;
   const auto keep = self_;
   guest_->Act();
-  if (n == UV_EOF) {
+  if (n == UV_EOF && !was_reset_) {
     ReadStop();
     if (user_ == nullptr) return Close();
     user_->OnInputEnd();
@@ -220,6 +220,7 @@ void Socket::WriteRaw(std::string head, Pieces pieces) {
   // change of what it polls for, and has to be kept; an error is left to that one to tell.
   const int taken =
       uv_try_write(stream(), buffers.data(), static_cast<unsigned int>(buffers.size()));
+  was_reset_ |= taken == UV_ECONNRESET || taken == UV_ETIMEDOUT;
   if (taken >= 0 && static_cast<size_t>(taken) == bytes) return;
   WriteLater(std::move(head), std::move(pieces), taken > 0 ? static_cast<size_t>(taken) : 0);
 }
@@ -252,7 +253,7 @@ void Socket::WriteLater(std::string head, Pieces pieces, size_t taken) {
       uv_write(&output->request, stream(), buffers.data(),
                static_cast<unsigned int>(buffers.size()), [](uv_write_t* request, int status) {
                  const std::unique_ptr<Output> done(static_cast<Output*>(request->data));
-                 done->socket->OnRawWritten(*done, status < 0);
+                 done->socket->OnRawWritten(*done, status);
                });
   if (result == 0) {
     output.release();
@@ -263,11 +264,12 @@ void Socket::WriteLater(std::string head, Pieces pieces, size_t taken) {
   }
 }
 
-void Socket::OnRawWritten(const Output& output, bool failed) {
+void Socket::OnRawWritten(const Output& output, int status) {
   queued_bytes_ -= output.bytes;
   own_bytes_ -= output.own_bytes;
   if (closing_) return;
-  if (failed) return Break();
+  was_reset_ |= status < 0 && status != UV_EPIPE;
+  if (status < 0 && (user_ == nullptr || !user_->ReadsAfterWriteError())) return Break();
   guest_->Act();
   EncryptMore();
   CountHeld();

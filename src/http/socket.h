@@ -36,6 +36,9 @@ class SocketUser {
   virtual bool AwaitsUs() const = 0;
   // Closes the socket, but brings streamed answers to their proper end first. For the server.
   virtual void Stop() = 0;
+  // If true, output that cannot be written is dropped, and the connection ends only when its input
+  // has been read. A server may respond and close before it has read the request (RFC 9112, 9.5).
+  virtual bool ReadsAfterWriteError() const { return false; }
 };
 
 class Socket : public std::enable_shared_from_this<Socket> {
@@ -96,7 +99,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void EncryptMore();
   void WriteRaw(std::string head, Pieces pieces);
   void WriteLater(std::string head, Pieces pieces, size_t taken);
-  void OnRawWritten(const Output& output, bool failed);
+  void OnRawWritten(const Output& output, int status);
   void CountHeld();
 
   union {
@@ -117,6 +120,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   Executor::TimerId patience_ = 0;
   bool began_ = false;  // Anything has come.
   bool closing_ = false;
+  // A write has taken the error of a reset, so the end of the input will look like an orderly one.
+  bool was_reset_ = false;
   bool ending_ = false;  // Once all is encrypted.
   bool ended_ = false;   // What follows that is of no interest.
   size_t queued_bytes_ = 0;

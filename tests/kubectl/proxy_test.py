@@ -66,6 +66,13 @@ class Proxy(KubectlTest):
         with urllib.request.urlopen(url, data=bytes(10 << 20)) as answer:
             self.assertEqual(int(answer.read()), 10 << 20)
 
+    def test_a_response_before_the_end_of_the_body(self):
+        # The server rejects a POST to a file, and closes without reading it.
+        for _ in range(10):
+            said = self.kubectl("create", "--raw", f"{PODS}/web/proxy/index.html", "-v=6", "-f",
+                                "-", given=bytes(10 << 20), code=1)[1]
+            self.assertIn("501 Not Implemented", said)
+
     def test_what_is_not_there(self):
         with self.assertRaises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"http://127.0.0.1:{self.port}{PODS}/web:81/proxy/")

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "absl/cleanup/cleanup.h"
+#include "runtime/linux/descriptor_stream.h"
 #include "tests/runtime/pod_fixture.h"
 #include "tests/runtime/stream_client.h"
 
@@ -372,6 +373,26 @@ TEST_CASE("APortOfThePodIsReachedOnItsLocalhostOrAddress") {
     CHECK(client.out() == "pong");
     CHECK(client.AwaitEnd().value() == 0);
   }
+}
+
+TEST_CASE("a connection's output is delivered although a write has failed") {
+  int pair[2];
+  REQUIRE(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0);
+  UniqueFd server(pair[0]);
+  StreamEnds ends;
+  ends.output.Reset(pair[1]);
+  // A write to this fails with ENOTCONN, which is handled like ECONNRESET.
+  ends.input.Reset(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  UvExecutor loop("streams");
+  DescriptorStreams streams(&loop);
+  StreamClient client([&](Executor* executor, ProcessSink sink, ProcessStarted started) {
+    streams.Open(std::move(ends), executor, std::move(sink), std::move(started));
+  });
+  REQUIRE((client.Write(std::string(8 << 20, 'x')) || client.AwaitDrained()));
+  CHECK(send(server.get(), "denied", 6, MSG_NOSIGNAL) == 6);
+  server.Reset();
+  CHECK(absl::IsUnavailable(client.AwaitEnd().status()));
+  CHECK(client.out() == "denied");
 }
 
 }  // namespace

@@ -12,6 +12,8 @@ namespace skiff::network::ingress {
 namespace {
 
 constexpr uint64_t kLingerMs = 5'000;
+// Many clients read the response only after they have sent the whole request.
+constexpr uint64_t kLingerWhileSendingMs = 30'000;
 
 }  // namespace
 
@@ -134,6 +136,7 @@ void ProxyConnection::EndOutput() {
 
 void ProxyConnection::CloseAfterOutput() {
   draining_ = true;
+  linger_end_ms_ = loop_->now_ms() + kLingerWhileSendingMs;
   ReportBusy(false);
   SetReading(true);
   EndOutput();
@@ -152,6 +155,7 @@ std::shared_ptr<http::Socket> ProxyConnection::Detach() {
 }
 
 void ProxyConnection::OnBytes(absl::string_view bytes) {
+  if (draining_ && loop_->now_ms() < linger_end_ms_) Schedule();  // Service renews the deadline.
   // After its end, a TLS socket passes on what it can no longer decrypt.
   if (closing() || (output_ended_ && socket_->tls() != nullptr)) return;
   OnInput(bytes);

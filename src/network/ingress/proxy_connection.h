@@ -91,6 +91,7 @@ class ProxyConnection : public http::SocketUser,
   void OnInputEnd() override;
   void OnWritten() override;
   void OnBroken() override { Close(); }
+  bool ReadsAfterWriteError() const override { return !to_client_ && !input_ended_; }
   void OnClosed() override;
   void OnConnected();
   void Establish();
@@ -105,6 +106,7 @@ class ProxyConnection : public http::SocketUser,
   std::string output_;
   uint64_t connect_deadline_ms_ = 0;
   uint64_t deadline_ms_ = 0;
+  uint64_t linger_end_ms_ = 0;
   bool to_client_ = false;
   bool established_ = false;
   bool scheduled_ = false;

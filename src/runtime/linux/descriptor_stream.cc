@@ -188,7 +188,9 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
       } else if (errno == EAGAIN) {
         return input_.Await(UV_WRITABLE);
       } else if (!is_process_ && errno != EINTR && errno != EPIPE) {
-        return Finish(Broken());
+        write_error_ = Broken();
+        input_.Close();
+        FinishIfOver();
       } else if (errno != EINTR) {
         EndInput();
       }
@@ -231,6 +233,7 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
 
   void CloseOutlet(Outlet* outlet) {
     outlet->fd.Close();
+    if (!write_error_.ok()) return Finish(write_error_);
     if (!is_process_) bridge_->PutOutputEnd();
     FinishIfOver();
   }
@@ -252,6 +255,7 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
 
   void FinishIfOver() {
     if (output_.fd.open() || error_.fd.open()) return;
+    if (!write_error_.ok()) return Finish(write_error_);
     if (is_process_ ? exit_code_.has_value() : !input_.open()) Finish(exit_code_.value_or(0));
   }
 
@@ -266,7 +270,8 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
   const bool ends_with_input_;
   PolledFd keeper_;
   std::optional<int> exit_code_;
-  std::string pending_;  // Of stdin, from `written_` on.
+  absl::Status write_error_;  // Reported after the output that arrived before it.
+  std::string pending_;       // Of stdin, from `written_` on.
   size_t written_ = 0;
 };
 
