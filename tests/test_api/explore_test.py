@@ -55,6 +55,18 @@ class ExploreTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn(": 2 same.", done.stdout)
 
+    def test_the_token_volume_of_a_pod_is_no_finding(self):
+        # After the crash, one more object is created, so the pod gets other random numbers.
+        (self.directory / "pod.sh").write_text("""
+echo '{apiVersion: v1, kind: Secret, metadata: {name: a'$$'}}' | "$SKIFF" apply -f -
+echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}' |
+  "$SKIFF" apply -f -
+exec sleep 600""")
+        done = self.explore("sh pod.sh", "--replay", "crash:1", "--ignore", "secrets",
+                            scenario='until "$SKIFF" get pod a; do sleep 0.1; done')
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertNotIn("Ignored", done.stdout)
+
     def test_the_budget_is_reported(self):
         report = json.loads(self.explore("sh program.sh", "--budget", "1ms", "--json").stdout)
         self.assertEqual((report["complete"], report["explored"], report["points"]), (False, 1, 4))

@@ -1,15 +1,13 @@
 #include "cluster/harness/end_state.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <cmath>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "api/json_value.h"
 #include "apiserver/testing/client_record.h"
@@ -19,7 +17,6 @@ namespace {
 
 using api::JsonValue;
 
-constexpr size_t kGeneratedSuffixLength = 5;
 constexpr size_t kMaxReportedFields = 5;
 constexpr size_t kMaxReportedValue = 70;
 
@@ -30,11 +27,17 @@ constexpr absl::string_view kVolatileFields[] = {"resourceVersion",
                                                  "managedFields",
                                                  "kubectl.kubernetes.io/last-applied-configuration",
                                                  "deployment.kubernetes.io/revision",
+                                                 "deployment.kubernetes.io/revision-history",
                                                  "deprecated.daemonset.template.generation"};
 // Their values depend on the order of allocation, so only their presence is compared.
 constexpr absl::string_view kAllocatedFields[] = {
-    "clusterIP", "clusterIPs",          "podIP",    "podIPs",     "hostIP", "hostIPs",
-    "nodePort",  "healthCheckNodePort", "nodeName", "containerID"};
+    "hostIP", "hostIPs", "nodeName", "nominatedNodeName", "containerID", "podCIDR", "podCIDRs"};
+// The same, but only in Pods and Services. A copy in another object must be of the right owner.
+constexpr absl::string_view kOwnAllocatedFields[] = {
+    "clusterIP", "clusterIPs", "podIP", "podIPs", "nodePort", "healthCheckNodePort"};
+// A Node's summary of the pods that were placed on it.
+constexpr absl::string_view kNodePlacementPaths[] = {"status.images", "status.volumesInUse",
+                                                     "status.volumesAttached"};
 
 // Whether the object is history, or is derived from other objects by a built-in controller.
 bool IsLeftOutOfEndState(const api::Object& object, const std::string& resource) {
@@ -56,43 +59,17 @@ bool IsLeftOutOfEndState(const api::Object& object, const std::string& resource)
   return false;
 }
 
-// Replaces what is generated in the strings of one end state.
+// Flattens objects of one resource, and replaces what is generated in them.
 class EndStateNormalizer {
  public:
-  EndStateNormalizer(const std::map<std::string, NameLog::Names>& known,
-                     const std::set<std::string>& live, std::vector<absl::Time> now)
-      : now_(std::move(now)) {
-    std::multimap<size_t, std::pair<const NameLog::Names*, bool>> by_length;
-    for (const auto& [uid, names] : known) {
-      const bool exists = live.contains(uid);
-      if (!exists) deleted_uids_.insert(uid);
-      if (!names.prefix.empty()) by_length.emplace(names.name.size(), std::pair(&names, exists));
-    }
-    // The prefix of a name may contain another generated name, which is shorter.
-    for (const auto& [length, entry] : by_length) {
-      std::string alias = absl::StrReplaceAll(entry.first->prefix, aliases_);
-      aliases_.emplace_back(entry.first->name, alias + (entry.second ? "*" : "<deleted>"));
-    }
-  }
-
-  std::string Text(const std::string& text) const {
-    static const RE2& time =
-        *new RE2(R"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-][\d:]+)?)");
-    static const RE2& uid = *new RE2("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
-    if (deleted_uids_.contains(text)) return "<uid of a deleted object>";
-    std::string out = absl::StrReplaceAll(text, aliases_);
-    if (std::ranges::count(out, '-') < 2) return out;
-    RE2::GlobalReplace(&out, time, "<time>");
-    RE2::GlobalReplace(&out, uid, "<uid>");
-    return out;
-  }
+  EndStateNormalizer(const GeneratedValues& generated, const std::vector<absl::Time>& now,
+                     std::string resource)
+      : generated_(generated), now_(now), resource_(std::move(resource)) {}
 
   void Flatten(const JsonValue& value, const std::string& path, FlatObject* out) const {
     if (value.is_object()) return FlattenObject(value, path, out);
     if (value.is_array()) return FlattenArray(value, path, out);
-    std::string text = IsTimestamp(value.text()) ? "\"<time>\""
-                       : value.is_string()       ? api::JsonString(Text(value.text()))
-                                                 : value.ToString();
+    std::string text = Scalar(value, path);
     // Map keys that are generated names may have become equal.
     std::string unique = path;
     while (out->contains(unique)) unique += "+";
@@ -100,6 +77,32 @@ class EndStateNormalizer {
   }
 
  private:
+  std::string Text(const std::string& text) const {
+    if (IsTimestamp(text)) return "<time>";
+    std::string out = generated_.Replace(text);
+    // A node in a pod's affinity or selector is a request, not the scheduler's choice.
+    return resource_ == "pods" || resource_ == "nodes" ? out : generated_.ReplaceNodes(out);
+  }
+
+  std::string Scalar(const JsonValue& value, const std::string& path) const {
+    std::string plain = value.text();
+    if ((resource_ == "secrets" && absl::StartsWith(path, "data.")) ||
+        (resource_ == "configmaps" && absl::StartsWith(path, "binaryData."))) {
+      absl::Base64Unescape(value.text(), &plain);
+    }
+    const std::string replaced = Text(plain);
+    if (replaced == plain) return value.ToString();
+    // JSON would make different bytes equal if they are not UTF-8.
+    return plain == value.text() ? api::JsonString(replaced)
+                                 : absl::StrCat("\"", absl::CEscape(replaced), "\"");
+  }
+
+  bool IsAllocated(const std::string& field) const {
+    return std::ranges::count(kAllocatedFields, field) > 0 ||
+           ((resource_ == "pods" || resource_ == "services") &&
+            std::ranges::count(kOwnAllocatedFields, field) > 0);
+  }
+
   // Whether it is a Unix time, in seconds to nanoseconds, within a day of now.
   bool IsTimestamp(const std::string& text) const {
     double number = 0;
@@ -117,8 +120,10 @@ class EndStateNormalizer {
     if (value.entries().empty() && path != "status") (*out)[path] = "{}";
     for (const auto& [name, member] : value.entries()) {
       if (std::ranges::count(kVolatileFields, name) > 0) continue;
-      const std::string below = absl::StrCat(path, path.empty() ? "" : ".", Text(name));
-      if (std::ranges::count(kAllocatedFields, name) > 0 && member.text() != "None") {
+      const std::string below =
+          absl::StrCat(path, path.empty() ? "" : ".", generated_.Replace(name));
+      if (resource_ == "nodes" && std::ranges::count(kNodePlacementPaths, below) > 0) continue;
+      if (IsAllocated(name) && member.text() != "None") {
         (*out)[below] = "\"<allocated>\"";
       } else {
         Flatten(member, below, out);
@@ -126,26 +131,42 @@ class EndStateNormalizer {
     }
   }
 
+  // A list of addresses is often sorted by address, so its order depends on the allocation.
+  std::vector<const JsonValue*> OrderedItems(const JsonValue& list) const {
+    std::vector<const JsonValue*> out;
+    for (const JsonValue& item : list.items()) out.push_back(&item);
+    if (out.size() < 2) return out;
+    std::multimap<std::string, const JsonValue*> by_owner;
+    for (const JsonValue* item : out) {
+      const std::string text = generated_.Replace(item->ToString());
+      const size_t at = text.find("<address");
+      if (at == std::string::npos) return out;
+      by_owner.emplace(text.substr(at, text.find('"', at) - at), item);
+    }
+    out.clear();
+    for (const auto& [owner, item] : by_owner) out.push_back(item);
+    return out;
+  }
+
   // The order of conditions and finalizers means nothing.
   void FlattenArray(const JsonValue& value, const std::string& path, FlatObject* out) const {
     size_t index = 0;
-    for (const JsonValue& item : value.items()) {
+    for (const JsonValue* item : OrderedItems(value)) {
       std::string key;
-      if (absl::EndsWith(path, "conditions")) key = item.TextOf("type");
-      if (absl::EndsWith(path, "finalizers")) key = item.text();
-      Flatten(item, absl::StrCat(path, "[", key.empty() ? absl::StrCat(index) : key, "]"), out);
+      if (absl::EndsWith(path, "conditions")) key = item->TextOf("type");
+      if (absl::EndsWith(path, "finalizers")) key = generated_.Replace(item->text());
+      Flatten(*item, absl::StrCat(path, "[", key.empty() ? absl::StrCat(index) : key, "]"), out);
       ++index;
     }
   }
 
-  const std::vector<absl::Time> now_;
-  std::vector<std::pair<std::string, std::string>> aliases_;
-  std::set<std::string> deleted_uids_;
+  const GeneratedValues& generated_;
+  const std::vector<absl::Time>& now_;
+  const std::string resource_;
 };
 
 // Whether a pattern covers a field of the objects with that key; an empty path is the whole object.
 bool IsIgnoredField(const IgnoreRules& ignore, const std::string& key, const std::string& path) {
-  if (ignore.fields.contains({key, path})) return true;
   const std::string field = absl::StrCat(key.substr(0, key.find(' ')), ":", path);
   return std::ranges::any_of(ignore.patterns, [&](const std::string& pattern) {
     absl::string_view rest = field;
@@ -166,6 +187,10 @@ std::vector<ObjectDifference::Field> DifferingFields(const std::string& key,
   for (const auto& [path, value] : actual) fields[path].actual = value;
   for (auto& [path, field] : fields) {
     if (field.expected == field.actual || IsIgnoredField(ignore, key, path)) continue;
+    if (const auto varies = ignore.fields.find({key, path}); varies != ignore.fields.end()) {
+      const bool both_present = !field.expected.empty() && !field.actual.empty();
+      if (both_present || varies->second == IgnoreRules::Varies::kPresence) continue;
+    }
     field.path = path;
     out.push_back(std::move(field));
   }
@@ -189,9 +214,14 @@ std::vector<ObjectDifference::Field> DifferingFieldsOfAll(const std::string& key
     }
   }
   std::vector<ObjectDifference::Field> out;
-  for (size_t i = 0; i < unmatched.size(); ++i) {
-    const auto fields = DifferingFields(key, *unmatched[i], *actual[i], ignore);
+  // The order of the rest is random too, so each is paired with the most similar one.
+  for (const auto& object : unmatched) {
+    const auto nearest = std::ranges::min_element(actual, {}, [&](const auto& other) {
+      return DifferingFields(key, *object, *other, ignore).size();
+    });
+    const auto fields = DifferingFields(key, *object, **nearest, ignore);
     out.insert(out.end(), fields.begin(), fields.end());
+    actual.erase(nearest);
   }
   return out;
 }
@@ -203,45 +233,36 @@ std::string ReportedValue(const std::string& value) {
 
 }  // namespace
 
-void NameLog::Add(const api::Object& object) {
-  const metav1::ObjectMeta& meta = object.meta();
-  Names names{meta.name(), ""};
-  // A long prefix is cut. StatefulSets set generateName on pods whose names are not generated.
-  if (meta.name().size() > kGeneratedSuffixLength) {
-    const std::string prefix = meta.name().substr(0, meta.name().size() - kGeneratedSuffixLength);
-    const bool cut = meta.name().size() == 63 && absl::StartsWith(meta.generate_name(), prefix);
-    if (cut || prefix == meta.generate_name()) names.prefix = prefix;
+RandomNames EndStateReader::FindRandomNames(const RunEnd& first, const RunEnd& second) {
+  RandomNames random;
+  const auto keys = [&](const RunEnd& run) {
+    std::set<std::string> out;
+    for (const auto& [key, objects] : Read(run, random)) out.insert(key);
+    return out;
+  };
+  // One random name may explain others that contain it, so the keys are read again each time.
+  while (random.Learn(keys(first), keys(second))) {
   }
-  MutexLock lock(&mutex_);
-  by_uid_.try_emplace(meta.uid(), std::move(names));
+  return random;
 }
 
-std::map<std::string, NameLog::Names> NameLog::ByUid() const {
-  MutexLock lock(&mutex_);
-  return by_uid_;
-}
-
-EndState EndStateReader::Read(const store::Snapshot& snapshot, const NameLog& log,
-                              std::vector<absl::Time> now) {
-  NameLog existing;
-  std::set<std::string> live;
-  std::vector<std::pair<api::ObjectPtr, bool>> objects;  // With whether it is unchanged.
-  snapshot.Scan("", "", [&](absl::string_view key, const api::ObjectPtr& object) {
-    existing.Add(*object);
-    live.insert(object->meta().uid());
-    objects.emplace_back(object, start_->Get(key) == object);
+EndState EndStateReader::Read(const RunEnd& run, const RandomNames& random) {
+  std::vector<api::ObjectPtr> objects;
+  run.snapshot->Scan("", "", [&](absl::string_view key, const api::ObjectPtr& object) {
+    objects.push_back(object);
+    if (start_->Get(key) == object) unchanged_.try_emplace(object.get());
     return true;
   });
-  std::map<std::string, NameLog::Names> known = log.ByUid();
-  known.merge(existing.ByUid());
-  const EndStateNormalizer normalizer(known, live, std::move(now));
+  const GeneratedValues generated(objects, run.logged, random);
   EndState out;
-  for (const auto& [object, unchanged] : objects) {
+  for (const api::ObjectPtr& object : objects) {
+    const bool unchanged = unchanged_.contains(object.get());
     const std::string resource = object->resource().qualified();
     if (IsLeftOutOfEndState(*object, resource)) continue;
     std::shared_ptr<const FlatObject> flat = unchanged ? unchanged_[object.get()] : nullptr;
     if (flat == nullptr) {
       auto fields = std::make_shared<FlatObject>();
+      const EndStateNormalizer normalizer(generated, run.now, resource);
       normalizer.Flatten(JsonValue::Parse(*object->Json()).value_or(JsonValue()), "", fields.get());
       flat = std::move(fields);
       if (unchanged) unchanged_[object.get()] = flat;
@@ -249,7 +270,7 @@ EndState EndStateReader::Read(const store::Snapshot& snapshot, const NameLog& lo
     const std::string& name_space = object->meta().namespace_();
     const std::string name =
         absl::StrCat(name_space, name_space.empty() ? "" : "/", object->meta().name());
-    out[absl::StrCat(resource, " ", normalizer.Text(name))].push_back(std::move(flat));
+    out[absl::StrCat(resource, " ", generated.Replace(name))].push_back(std::move(flat));
   }
   return out;
 }

@@ -1,19 +1,17 @@
 // The objects of a cluster at the end of a run, without what differs between equivalent runs:
 // generated names, UIDs, revisions, times and allocated addresses. docs/test-api.md has the list.
 //
-// Threads: one at a time, except for NameLog::Add.
+// Threads: one at a time.
 #pragma once
 
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
-#include "base/mutex.h"
+#include "cluster/harness/generated_values.h"
 #include "store/store.h"
 
 namespace skiff::cluster {
@@ -23,20 +21,11 @@ using FlatObject = std::map<std::string, std::string>;
 // By "RESOURCE NAMESPACE/NAME". Objects with generated names may share a key.
 using EndState = std::map<std::string, std::vector<std::shared_ptr<const FlatObject>>>;
 
-// The UIDs and generated names of the objects of a run. Deleted ones stay, because other objects
-// may still refer to them.
-class NameLog {
- public:
-  struct Names {
-    std::string name;
-    std::string prefix;  // metadata.generateName, if the name was generated from it.
-  };
-  void Add(const api::Object& object);
-  std::map<std::string, Names> ByUid() const;
-
- private:
-  mutable Mutex mutex_;
-  std::map<std::string, Names> by_uid_ ABSL_GUARDED_BY(mutex_);
+// A cluster at the end of a run.
+struct RunEnd {
+  std::shared_ptr<const store::Snapshot> snapshot;
+  std::map<std::string, NameLog::Names> logged;
+  std::vector<absl::Time> now;  // A bare number near one of these is taken to be a timestamp.
 };
 
 class EndStateReader {
@@ -45,8 +34,9 @@ class EndStateReader {
   explicit EndStateReader(std::shared_ptr<const store::Snapshot> start)
       : start_(std::move(start)) {}
 
-  // `now` holds the times near which a bare number is taken to be a timestamp.
-  EndState Read(const store::Snapshot& snapshot, const NameLog& log, std::vector<absl::Time> now);
+  EndState Read(const RunEnd& run, const RandomNames& random);
+  // Returns the names that are random, judging by two undisturbed runs.
+  RandomNames FindRandomNames(const RunEnd& first, const RunEnd& second);
 
  private:
   const std::shared_ptr<const store::Snapshot> start_;
@@ -71,8 +61,9 @@ struct ObjectDifference {
 
 // What a comparison leaves out.
 struct IgnoreRules {
-  std::vector<std::string> patterns;                     // "RESOURCE" or "RESOURCE:FIELD.PATH"
-  std::set<std::pair<std::string, std::string>> fields;  // Keys and paths.
+  std::vector<std::string> patterns;  // "RESOURCE" or "RESOURCE:FIELD.PATH"
+  enum class Varies : uint8_t { kValue, kPresence };
+  std::map<std::pair<std::string, std::string>, Varies> fields;  // By key and path.
 };
 
 std::vector<ObjectDifference> CompareEndStates(const EndState& expected, const EndState& actual,

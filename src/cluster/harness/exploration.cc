@@ -68,6 +68,22 @@ std::vector<std::string> DifferenceLines(const std::vector<ObjectDifference>& di
   return out;
 }
 
+// A restored cluster repeats its random numbers and revisions, but a fault shifts them. With other
+// ones, the second undisturbed run shows what depends on them, such as a hash of a UID.
+void VaryGeneratedValues(const TestApiParts& parts) {
+  constexpr int kSkippedRevisions = 50;
+  parts.control_plane->Reseed(~parts.cluster->seed());
+  // Leases are neither recorded nor compared. If admission rejects this one, revisions repeat.
+  for (int i = 0; i < kSkippedRevisions; ++i) {
+    const std::string lease = absl::StrCat(
+        R"({"apiVersion":"coordination.k8s.io/v1","kind":"Lease","spec":{"leaseTransitions":)", i,
+        R"(},"metadata":{"name":"skiff-exploration","namespace":"kube-system"}})");
+    if (!parts.cluster->Apply(lease).ok()) break;
+  }
+  parts.cluster->Delete({"leases.coordination.k8s.io", "kube-system", "skiff-exploration"})
+      .IgnoreError();
+}
+
 JsonValue CountValue(size_t count) { return JsonValue::Number(static_cast<int64_t>(count)); }
 
 }  // namespace
@@ -120,6 +136,7 @@ absl::StatusOr<JsonValue> Exploration::Next() {
   out.Member("point") = JsonValue::String(point ? point->ToString() : "");
   if (done) return out;
   SKIFF_RETURN_IF_ERROR(Restore(point));
+  if (finished_ == 1) VaryGeneratedValues(parts_);
   names_ = std::make_shared<NameLog>();
   store::Store& store = parts_.control_plane->store();
   store::WatchSink sink;
@@ -141,19 +158,25 @@ bool Exploration::ControlsTime() const {
   return parts_.virtual_clock && options_.client->in_process();
 }
 
-EndState Exploration::ReadEndState() {
-  return reader_.Read(*parts_.control_plane->store().snapshot(), *names_,
-                      {parts_.cluster->Now(), SystemClock().Now()});
+RunEnd Exploration::CurrentRun() const {
+  return {parts_.control_plane->store().snapshot(),
+          names_->ByUid(),
+          {parts_.cluster->Now(), SystemClock().Now()}};
+}
+
+std::vector<ObjectDifference> Exploration::DifferencesFrom(const Reference& reference) {
+  return CompareEndStates(reference.state, reader_.Read(CurrentRun(), reference.random),
+                          reference.ignore);
 }
 
 absl::Status Exploration::AddReference(Reference* reference) {
-  EndState state = ReadEndState();
   if (finished_ == 0) {
-    reference->state = std::move(state);
+    reference->first_run = CurrentRun();
     return absl::OkStatus();
   }
-  const auto differences = CompareEndStates(reference->state, state, reference->ignore);
-  for (const ObjectDifference& difference : differences) {
+  reference->random = reader_.FindRandomNames(reference->first_run, CurrentRun());
+  reference->state = reader_.Read(reference->first_run, reference->random);
+  for (const ObjectDifference& difference : DifferencesFrom(*reference)) {
     if (difference.fields.empty()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "two undisturbed runs end with different objects, so faults cannot be judged: ",
@@ -162,7 +185,8 @@ absl::Status Exploration::AddReference(Reference* reference) {
           "raise the quiet period, or ignore the resource"));
     }
     for (const auto& field : difference.fields) {
-      reference->ignore.fields.emplace(difference.key, field.path);
+      IgnoreRules::Varies& varies = reference->ignore.fields[{difference.key, field.path}];
+      if (field.expected.empty() || field.actual.empty()) varies = IgnoreRules::Varies::kPresence;
     }
   }
   return absl::OkStatus();
@@ -207,18 +231,18 @@ absl::Status Exploration::FinishUndisturbed() {
 
 // A timer of the client may yet repair a difference.
 absl::StatusOr<std::vector<ObjectDifference>> Exploration::LastingDifferences() {
-  auto differences = CompareEndStates(settled_.state, ReadEndState(), settled_.ignore);
+  auto differences = DifferencesFrom(settled_);
   if (differences.empty()) return differences;
   if (ControlsTime()) {
     SKIFF_RETURN_IF_ERROR(parts_.cluster->Advance(kVirtualPatience));
     SKIFF_RETURN_IF_ERROR(Settle());
-    return CompareEndStates(later_.state, ReadEndState(), later_.ignore);
+    return DifferencesFrom(later_);
   }
   const absl::Duration deadline = clients_.Now() + options_.patience;
   while (!differences.empty() && clients_.Now() < deadline) {
     SKIFF_RETURN_IF_ERROR(clients_.Pause(kPatienceStep));
     SKIFF_RETURN_IF_ERROR(Settle());
-    differences = CompareEndStates(settled_.state, ReadEndState(), settled_.ignore);
+    differences = DifferencesFrom(settled_);
   }
   return differences;
 }
@@ -337,7 +361,13 @@ std::string Exploration::Summary() const {
     absl::StrAppend(&out, points_.size() - explored(),
                     " points were not explored; a larger time budget covers more.\n");
   }
-  for (const auto& [key, path] : settled_.ignore.fields) {
+  for (const std::string& pattern : settled_.random.Patterns()) {
+    absl::StrAppend(
+        &out, "Taken as a generated name, because it differs between undisturbed runs: ", pattern,
+        "\n");
+  }
+  for (const auto& [field, varies] : settled_.ignore.fields) {
+    const auto& [key, path] = field;
     absl::StrAppend(&out, "Ignored, because it differs between undisturbed runs: ", key, ": ", path,
                     "\n");
   }

@@ -48,6 +48,8 @@ class Exploration {
 
  private:
   struct Reference {
+    RunEnd first_run;
+    RandomNames random;
     EndState state;
     IgnoreRules ignore;
   };
@@ -60,7 +62,8 @@ class Exploration {
 
   absl::Status Restore(const std::optional<apiserver::FaultPoint>& point);
   absl::Status Settle(bool rewind = false);
-  EndState ReadEndState();
+  RunEnd CurrentRun() const;
+  std::vector<ObjectDifference> DifferencesFrom(const Reference& reference);
   // Whether the virtual clock moves all of the client's timers.
   bool ControlsTime() const;
   absl::Status FinishUndisturbed();
