@@ -7,3 +7,5 @@ endif()
 # The operators that use controller-runtime and kopf download them, so they are a target.
 add_custom_target(operator_suite DEPENDS skiff libskiff USES_TERMINAL
   COMMAND sh ${CMAKE_CURRENT_LIST_DIR}/run_suite.sh ${CMAKE_BINARY_DIR})
+add_custom_target(published_controller_suite DEPENDS skiff USES_TERMINAL
+  COMMAND sh ${CMAKE_CURRENT_LIST_DIR}/published/run_suite.sh ${CMAKE_BINARY_DIR})
