@@ -1,6 +1,7 @@
 // The attach/detach controller: creates a VolumeAttachment for each node on which a pod needs a CSI
 // volume, and deletes it once that node no longer has the volume mounted. The driver's
-// external-attacher does the rest. Keys are "/VOLUME", and "node/NODE" for status.volumesAttached.
+// external-attacher does the rest. Keys are the unique names of volumes, because several
+// PersistentVolumes may have one driver and handle, and "node/NODE" for status.volumesAttached.
 #include <map>
 #include <set>
 
@@ -52,12 +53,19 @@ const corev1::CSIPersistentVolumeSource* ExternalCsiSourceOf(const api::ObjectPt
                                                                             : nullptr;
 }
 
+// Returns "" for a volume without an external driver.
+std::string UniqueVolumeNameOf(const api::ObjectPtr& volume) {
+  const corev1::CSIPersistentVolumeSource* source = ExternalCsiSourceOf(volume);
+  return source == nullptr ? "" : api::CsiUniqueName(source->driver(), source->volume_handle());
+}
+
 bool NeedsItsVolumes(const corev1::Pod& pod) {
   return !pod.spec().node_name().empty() && pod.status().phase() != "Succeeded" &&
          pod.status().phase() != "Failed";
 }
 
-bool AllowsSeveralNodes(const corev1::PersistentVolume& volume) {
+bool AllowsSeveralNodes(const api::Object& object) {
+  const auto& volume = object.As<corev1::PersistentVolume>();
   return absl::c_any_of(volume.spec().access_modes(), [](const std::string& mode) {
     return mode == "ReadWriteMany" || mode == "ReadOnlyMany";
   });
@@ -72,6 +80,12 @@ api::MessagePtr MakeVolumeAttachment(const api::ObjectPtr& volume, const std::st
   attachment->mutable_spec()->mutable_source()->set_persistent_volume_name(volume->meta().name());
   return attachment;
 }
+
+// The pods of one node that need a volume.
+struct VolumeDemand {
+  std::vector<api::ObjectPtr> pods;
+  api::ObjectPtr volume;  // Of their PersistentVolumes, the one with the strictest access modes.
+};
 
 class AttachDetachController final : public Reconciler {
  public:
@@ -93,13 +107,16 @@ class AttachDetachController final : public Reconciler {
       if (now != nullptr) IndexAttachment(*now, true);
     });
     claims_.AddHandler([this](const auto&, const api::ObjectPtr& now) { EnqueueClaim(now); });
-    volumes_.AddHandler([this](const auto&, const api::ObjectPtr& now) { EnqueueVolume(now); });
+    volumes_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+      IndexVolume(before, false);
+      IndexVolume(now, true);
+    });
     drivers_.AddHandler([this](const auto&, const auto&) { EnqueueAllVolumes(); });
     nodes_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
       if (IsManaged(before) != IsManaged(now)) return EnqueueAllVolumes();
       if (!IsManaged(now)) return;
       for (const auto& one : LookUpAttachIndex(by_node_, now->meta().name(), attachments_)) {
-        runner_->Enqueue(VolumeKeyOf(*one));
+        EnqueueVolume(VolumeOf(*one));
       }
     });
   }
@@ -108,29 +125,36 @@ class AttachDetachController final : public Reconciler {
     if (absl::string_view node = key; absl::ConsumePrefix(&node, kAttachNodeKeyPrefix)) {
       return PlanNodeStatus(std::string(node));
     }
-    const api::ObjectPtr volume = volumes_.Get(key);
-    const corev1::CSIPersistentVolumeSource* source = ExternalCsiSourceOf(volume);
-    if (source == nullptr) return {};
-    std::map<std::string, std::vector<api::ObjectPtr>> wanted = ConsumersByNode(*volume);
+    const std::vector<api::ObjectPtr> volumes = LookUpAttachIndex(by_handle_, key, volumes_);
+    if (volumes.empty() || UniqueVolumeNameOf(volumes[0]) != key) return {};
+    const corev1::CSIPersistentVolumeSource* source = ExternalCsiSourceOf(volumes[0]);
+    std::map<std::string, VolumeDemand> wanted;
+    for (const api::ObjectPtr& volume : volumes) AddDemand(volume, &wanted);
     Plan plan;
-    std::string holder;  // A node that has the volume, or is getting it.
-    for (const api::ObjectPtr& attachment : LookUpAttachIndex(by_volume_, key, attachments_)) {
+    std::string holder;      // A node that has the volume, or is getting it.
+    bool exclusive = false;  // A holder uses a PersistentVolume that allows only one node.
+    for (const api::ObjectPtr& attachment : CandidateAttachments(volumes)) {
       const std::string& node = attachment->As<storagev1::VolumeAttachment>().spec().node_name();
       if (attachment->meta().name() != api::CsiAttachmentName(*source, node)) continue;
       holder = node;
-      if (const auto consumers = wanted.extract(node)) {
+      const auto demand = wanted.extract(node);
+      const api::ObjectPtr used = demand ? demand.mapped().volume : VolumeOf(*attachment);
+      exclusive = exclusive || used == nullptr || !AllowsSeveralNodes(*used);
+      if (demand) {
         unwanted_since_.erase(attachment->meta().name());
-        ReportAttachError(*attachment, consumers.mapped(), &plan);
+        ReportAttachError(*attachment, demand.mapped().pods, &plan);
       } else if (MayDetach(*attachment, *source, &plan)) {
         plan.writes.push_back(client::Write::Delete(*attachment));
       }
     }
     if (!RequiresAttach(*source)) return plan;
-    for (const auto& [node, pods] : wanted) {
+    for (const auto& [node, demand] : wanted) {
+      const auto& [pods, volume] = demand;
       if (!IsManaged(nodes_.Get("/" + node))) continue;
-      if (holder.empty() || AllowsSeveralNodes(volume->As<corev1::PersistentVolume>())) {
+      if (holder.empty() || (!exclusive && AllowsSeveralNodes(*volume))) {
         plan.writes.push_back(client::Write::Create(MakeVolumeAttachment(volume, node)));
         holder = node;
+        exclusive = !AllowsSeveralNodes(*volume);
         continue;
       }
       for (const api::ObjectPtr& pod : pods) {
@@ -183,12 +207,54 @@ class AttachDetachController final : public Reconciler {
     UpdateAttachIndex(VolumeKeyOf(attachment), key, add, &by_volume_);
     UpdateAttachIndex(node, key, add, &by_node_);
     if (attachments_.Get(key) == nullptr) unwanted_since_.erase(attachment.meta().name());
-    runner_->Enqueue(VolumeKeyOf(attachment));
+    TrackMissingVolume(VolumeKeyOf(attachment));
+    EnqueueVolume(VolumeOf(attachment));
     runner_->Enqueue(kAttachNodeKeyPrefix + node);
   }
 
+  void IndexVolume(const api::ObjectPtr& volume, bool add) {
+    if (ExternalCsiSourceOf(volume) == nullptr) return;
+    const std::string key = client::Informer::KeyOf(*volume);
+    UpdateAttachIndex(UniqueVolumeNameOf(volume), key, add, &by_handle_);
+    TrackMissingVolume(key);
+    EnqueueVolume(volume);
+  }
+
+  void TrackMissingVolume(const std::string& key) {
+    if (by_volume_.contains(key) && volumes_.Get(key) == nullptr) {
+      missing_volumes_.insert(key);
+    } else {
+      missing_volumes_.erase(key);
+    }
+  }
+
+  // If the attachment's PersistentVolume is gone, returns another with that handle, or null.
+  api::ObjectPtr VolumeOf(const api::Object& attachment) const {
+    if (api::ObjectPtr named = volumes_.Get(VolumeKeyOf(attachment))) return named;
+    const std::string& node = attachment.As<storagev1::VolumeAttachment>().spec().node_name();
+    for (const auto& [key, volume] : volumes_.objects()) {
+      const auto* source = ExternalCsiSourceOf(volume);
+      if (source != nullptr && api::CsiAttachmentName(*source, node) == attachment.meta().name()) {
+        return volume;
+      }
+    }
+    return nullptr;
+  }
+
+  // Includes the attachments of all deleted PersistentVolumes; only their names tell the handle.
+  std::vector<api::ObjectPtr> CandidateAttachments(
+      const std::vector<api::ObjectPtr>& volumes) const {
+    std::set<std::string> keys = missing_volumes_;
+    for (const api::ObjectPtr& volume : volumes) keys.insert(client::Informer::KeyOf(*volume));
+    std::vector<api::ObjectPtr> out;
+    for (const std::string& key : keys) {
+      absl::c_copy(LookUpAttachIndex(by_volume_, key, attachments_), std::back_inserter(out));
+    }
+    return out;
+  }
+
   void EnqueueVolume(const api::ObjectPtr& volume) {
-    if (ExternalCsiSourceOf(volume) != nullptr) runner_->Enqueue("/" + volume->meta().name());
+    if (ExternalCsiSourceOf(volume) != nullptr) runner_->Enqueue(UniqueVolumeNameOf(volume));
   }
 
   void EnqueueClaim(const api::ObjectPtr& claim) {
@@ -206,20 +272,18 @@ class AttachDetachController final : public Reconciler {
     return driver == nullptr || driver->As<storagev1::CSIDriver>().spec().attach_required();
   }
 
-  std::map<std::string, std::vector<api::ObjectPtr>> ConsumersByNode(
-      const api::Object& object) const {
-    std::map<std::string, std::vector<api::ObjectPtr>> out;
-    const auto& volume = object.As<corev1::PersistentVolume>();
+  void AddDemand(const api::ObjectPtr& object, std::map<std::string, VolumeDemand>* by_node) const {
+    const auto& volume = object->As<corev1::PersistentVolume>();
     const api::ObjectPtr claim = claims_.Get(ClaimKeyOf(volume));
     if (claim == nullptr || claim->meta().uid() != volume.spec().claim_ref().uid() ||
-        claim->As<corev1::PersistentVolumeClaim>().spec().volume_name() != object.meta().name()) {
-      return out;
+        claim->As<corev1::PersistentVolumeClaim>().spec().volume_name() != object->meta().name()) {
+      return;
     }
     for (api::ObjectPtr& pod : LookUpAttachIndex(consumers_, ClaimKeyOf(volume), pods_)) {
-      std::vector<api::ObjectPtr>& pods = out[pod->As<corev1::Pod>().spec().node_name()];
-      pods.push_back(std::move(pod));
+      VolumeDemand& demand = (*by_node)[pod->As<corev1::Pod>().spec().node_name()];
+      demand.pods.push_back(std::move(pod));
+      if (demand.volume == nullptr || !AllowsSeveralNodes(*object)) demand.volume = object;
     }
-    return out;
   }
 
   // For an attachment that no pod needs.
@@ -251,7 +315,7 @@ class AttachDetachController final : public Reconciler {
     if (!IsManaged(node)) return {};
     std::set<std::string> attached;
     for (const api::ObjectPtr& one : LookUpAttachIndex(by_node_, name, attachments_)) {
-      const auto* source = ExternalCsiSourceOf(volumes_.Get(VolumeKeyOf(*one)));
+      const auto* source = ExternalCsiSourceOf(VolumeOf(*one));
       if (source != nullptr && one->As<storagev1::VolumeAttachment>().status().attached()) {
         attached.insert(api::CsiUniqueName(source->driver(), source->volume_handle()));
       }
@@ -281,6 +345,8 @@ class AttachDetachController final : public Reconciler {
   AttachIndex consumers_;  // The keys of the unfinished, scheduled pods of each claim.
   AttachIndex by_volume_;  // The keys of attachments, by the key of their volume.
   AttachIndex by_node_;    // The same, by the name of their node.
+  AttachIndex by_handle_;  // The keys of PersistentVolumes, by unique name.
+  std::set<std::string> missing_volumes_;  // The keys of `by_volume_` that have no object.
   std::map<std::string, absl::Time> unwanted_since_;  // By attachment, while it is in use.
 };
 
