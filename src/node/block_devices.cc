@@ -22,6 +22,7 @@ bool IsBlockDeviceOf(const corev1::PodSpec& spec, const std::string& volume) {
 
 absl::Status AddBlockDevices(const corev1::Container& container,
                              const std::map<std::string, std::string>& volumes,
+                             const std::set<std::string>& read_only,
                              std::vector<runtime::Device>* devices) {
   for (const corev1::VolumeDevice& wanted : container.volume_devices()) {
     const auto source = volumes.find(wanted.name());
@@ -33,6 +34,7 @@ absl::Status AddBlockDevices(const corev1::Container& container,
     }
     devices->push_back({NormalizedPath("/" + wanted.device_path()), info.st_mode, info.st_rdev,
                         info.st_uid, info.st_gid});
+    devices->back().writable = !read_only.contains(wanted.name());
   }
   return absl::OkStatus();
 }

@@ -27,6 +27,7 @@
 #include "node/pod_disk.h"
 #include "node/pod_env.h"
 #include "node/pod_files.h"
+#include "node/storage_references.h"
 #include "node/volumes.h"
 
 namespace skiff::node {
@@ -72,7 +73,11 @@ bool HoldsApiObjects(const corev1::Volume& volume) {
          source.has_projected();
 }
 
-bool IsReadOnly(const corev1::Volume& volume) {
+bool IsReadOnly(const corev1::Volume& volume, const References& references) {
+  if (const api::ObjectPtr bound = StorageObjectsOf(references, volume).volume) {
+    const corev1::PersistentVolumeSpec& spec = bound->As<corev1::PersistentVolume>().spec();
+    if (spec.persistent_volume_source().csi().read_only()) return true;
+  }
   const corev1::VolumeSource& source = volume.volume_source();
   return HoldsApiObjects(volume) || source.has_image() ||
          source.persistent_volume_claim().read_only() || source.nfs().read_only() ||
@@ -110,17 +115,17 @@ absl::Status AddMounts(const corev1::Pod& pod, const corev1::Container& containe
   SKIFF_ASSIGN_OR_RETURN(const auto volumes, MakeVolumes(pod, places, references));
   const bool linked =
       !places.volumes_dir.empty() && WhyIsolatedFromHost(pod, places.on_host).empty();
-  if (linked) {
-    SKIFF_RETURN_IF_ERROR(ShareBidirectionalVolumes(pod.spec(), volumes));
-    SKIFF_RETURN_IF_ERROR(AddBlockDevices(container, volumes, &out->devices));
-  }
   std::set<std::string> read_only;
   std::map<std::string, std::string> images;
   for (const corev1::Volume& volume : pod.spec().volumes()) {
-    if (IsReadOnly(volume)) read_only.insert(volume.name());
+    if (IsReadOnly(volume, references)) read_only.insert(volume.name());
     if (volume.volume_source().has_image()) {
       images[volume.name()] = volume.volume_source().image().reference();
     }
+  }
+  if (linked) {
+    SKIFF_RETURN_IF_ERROR(ShareBidirectionalVolumes(pod.spec(), volumes));
+    SKIFF_RETURN_IF_ERROR(AddBlockDevices(container, volumes, read_only, &out->devices));
   }
   for (const corev1::VolumeMount& mount : container.volume_mounts()) {
     const auto source = volumes.find(mount.name());
