@@ -18,6 +18,7 @@
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
 #include "node/csi/csi_mount.h"
+#include "node/kubelet_volumes.h"
 
 namespace skiff::node {
 namespace {
@@ -200,6 +201,12 @@ std::string NormalizedPath(const std::string& path) {
   return normal;
 }
 
+std::vector<std::string> KubeletDirsOf(const std::string& state_dir) {
+  std::vector<std::string> dirs = {state_dir + kPrivateKubeletDir};
+  if (OwnerOfHostDir(kKubeletDir) == state_dir) dirs.emplace_back(kKubeletDir);
+  return dirs;
+}
+
 absl::Status DetachPluginMounts(const std::string& state_dir) {
   absl::Status result = DetachCsiMounts(state_dir + kPrivateKubeletDir);
   if (HoldsHostDir(kKubeletDir, state_dir)) result.Update(DetachCsiMounts(kKubeletDir));
@@ -224,7 +231,11 @@ absl::Status ReleaseHostPaths(const std::string& state_dir) {
     const bool taken_over = MachineHasKubelet();
     // The next node would take the socket for that of a kubelet.
     if (!taken_over) unlink(absl::StrCat(kKubeletDir, "/device-plugins/kubelet.sock").c_str());
-    if (taken_over || ListDirectory(absl::StrCat(kKubeletDir, "/pods")).empty()) {
+    const std::string pods = absl::StrCat(kKubeletDir, "/pods/");
+    for (const std::string& uid : ListDirectory(taken_over ? state_dir + "/volumes" : pods)) {
+      detached.Update(CleanKubeletPodDir(pods + uid));
+    }
+    if (taken_over || ListDirectory(pods).empty()) {
       unlink(absl::StrCat(kKubeletDir, kOwnerFile).c_str());
     }
   }

@@ -75,9 +75,13 @@ std::string NormalizedPath(const std::string& path);
 // Whether Kubernetes' own kubelet has files on this machine.
 bool MachineHasKubelet();
 
+// Returns the kubelet directories in which the node may have files. They need not exist.
+std::vector<std::string> KubeletDirsOf(const std::string& state_dir);
+
 // Unmounts what drivers have mounted in the kubelet directory of a node whose pods have stopped.
 absl::Status DetachPluginMounts(const std::string& state_dir);
-// Does that, gives up the standard paths that the node has, and removes its links to logs.
+// Does that, gives up the standard paths that the node has, and removes its links to logs and its
+// emptyDirs there.
 absl::Status ReleaseHostPaths(const std::string& state_dir);
 
 }  // namespace skiff::node

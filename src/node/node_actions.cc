@@ -272,14 +272,15 @@ void Node::StartSandbox(const std::string& uid) {
   const bool makes_directories = !has_pod_directories_ && !places.volumes_dir.empty();
   RunAction(
       uid,
-      [this, runtime, spec, network, address, makes_directories, volumes_dir = places.volumes_dir,
+      [this, runtime, spec, network, address, makes_directories, places, object = pod->object,
        claim = AddressClaim(context_, typed), resize = std::move(resize)]() -> absl::Status {
         SKIFF_RETURN_IF_ERROR(claim.Submit(network));
         if (makes_directories) {
           runtime::MakeSpreadDirectory(options_.state_dir + "/volumes");
           runtime::MakeSpreadDirectory(options_.state_dir + "/logs");
         }
-        SKIFF_RETURN_IF_ERROR(KeepResizeRecord(volumes_dir, resize));
+        SKIFF_RETURN_IF_ERROR(KeepResizeRecord(places.volumes_dir, resize));
+        MakeEmptyDirsForDrivers(object->As<corev1::Pod>(), places);
         SKIFF_ASSIGN_OR_RETURN(const runtime::PodState state, runtime->StartPod(spec));
         if (network == nullptr) return absl::OkStatus();
         SKIFF_ASSIGN_OR_RETURN(*address, network->Attach(spec.uid, state.head_pid));
@@ -421,6 +422,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   runtime::Runtime* runtime = now->runtime;
   PodPlaces places = PlacesOf(uid, *now);
   places.service_env = std::move(services);
+  places.warn = context_.WarnerFor(uid);
   if (csi_ != nullptr && runtime->RunsProcesses() &&
       !csi_->Request(object->As<corev1::Pod>(), references, &places)) {
     now->busy = false;

@@ -32,6 +32,16 @@ bool NodeContext::HasHostAddress(const PodRecord& pod) const {
          !HasOwnAddress(pod);
 }
 
+PodWarner NodeContext::WarnerFor(const std::string& uid) const {
+  return [this, uid, on = loop, exists = alive](const char* reason, const absl::Status& status) {
+    if (status.ok()) return;
+    on->Post([this, uid, exists, reason, status] {
+      const PodRecordPtr pod = *exists ? Find(uid) : nullptr;
+      if (pod != nullptr) RecordEvent(*pod, "Warning", reason, std::string(status.message()));
+    });
+  };
+}
+
 void NodeContext::RecordEvent(const PodRecord& pod, absl::string_view type,
                               absl::string_view reason, const std::string& message,
                               const std::string& container) const {

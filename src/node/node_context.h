@@ -104,6 +104,7 @@ struct NodeContext {
   // Records an event about the pod, or about one of its containers.
   void RecordEvent(const PodRecord& pod, absl::string_view type, absl::string_view reason,
                    const std::string& message, const std::string& container = "") const;
+  PodWarner WarnerFor(const std::string& uid) const;
   HandlerTarget TargetOf(const std::string& uid, const PodRecord& pod,
                          const corev1::Container& container) const;
   std::vector<SampledPod> PodsWithRunningContainers() const;

@@ -71,6 +71,7 @@ absl::StatusOr<std::string> MakeScratchDir(const corev1::Pod& pod, const PodPlac
 absl::StatusOr<std::string> PlaceOnPodDisk(const corev1::Pod& pod, const PodPlaces& places,
                                            const std::string& path) {
   if (!HasPodDisk(pod, places)) return path;
+  SKIFF_RETURN_IF_ERROR(MountPodDisk(pod, places.volumes_dir));
   const std::string volumes = PodDiskDir(places.volumes_dir) + "/volumes";
   SKIFF_RETURN_IF_ERROR(MakeDiskDirectory(volumes));
   std::string target = volumes + path.substr(path.rfind('/'));

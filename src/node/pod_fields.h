@@ -2,6 +2,7 @@
 // resourceFieldRef, ConfigMaps and Secrets, for environment and files. Pure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -28,11 +29,16 @@ struct PublishedVolume {
   bool needs_fs_group = false;
 };
 
+// Records a Warning event about a pod, unless the status is OK. Any thread.
+using PodWarner = std::function<void(const char* reason, const absl::Status&)>;
+
 // Where a pod is, and what it sees of its node.
 struct PodPlaces {
   std::string volumes_dir;     // Of this pod; empty: simulated, nothing is made.
   std::string local_path_dir;  // Holds the node's local-path volumes.
   std::map<std::string, PublishedVolume> csi_volumes;  // By the name of the pod's volume.
+  // For failures that do not keep a container from starting.
+  PodWarner warn = [](const char*, const absl::Status&) {};
   std::string log_dir;
   HostPaths* host_paths = nullptr;  // Null: hostPath volumes are not mapped.
   std::string files_dir;            // For its hosts, hostname and resolv.conf; empty: it gets none.

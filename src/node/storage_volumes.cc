@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "base/sync_directory.h"
 #include "node/block_devices.h"
+#include "node/kubelet_volumes.h"
 #include "node/mounts.h"
 #include "node/nfs_mount.h"
 #include "node/sized_volume.h"
@@ -122,8 +123,12 @@ absl::Status ApplyFsGroup(const corev1::Pod& pod, const corev1::Volume& volume,
   const bool root_matches = stat(dir.c_str(), &root) == 0 && root.st_gid == group &&
                             (root.st_mode & kRootMode) == kRootMode;
   if (!root_matches || security.fs_group_change_policy() != "OnRootMismatch") {
-    SKIFF_RETURN_IF_ERROR(
-        Annotate(runtime::GiveTreeToGroup(dir, group), absl::StrCat("apply fsGroup ", group)));
+    const absl::Status applied = Annotate(
+        runtime::GiveTreeToGroup(dir, group),
+        absl::StrCat("cannot apply fsGroup ", group, " to all of volume \"", volume.name(), "\""));
+    // As with a kubelet, a file that cannot be changed does not block the pod.
+    if (absl::IsUnavailable(applied)) return applied;
+    places.warn("FailedFsGroup", applied);
   }
   const UniqueFd made(open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
   return made.valid() ? absl::OkStatus() : ErrnoStatus(errno, marker);
@@ -191,7 +196,10 @@ absl::StatusOr<std::string> SetUpStorageVolume(const corev1::Pod& pod, const cor
   if (source.has_host_path()) return SetUpHostPath(source.host_path(), places);
   if (source.has_local()) {
     dir = source.local().path();
-    if (bound.spec().volume_mode() == "Block") return dir;
+    if (bound.spec().volume_mode() == "Block") {
+      places.warn("FailedKubeletPath", ExposeLocalDevice(places, bound.metadata().name(), dir));
+      return dir;
+    }
     SKIFF_RETURN_IF_ERROR(Annotate(CheckDirectoryResponds(dir), "local volume"));
   } else if (const auto local = api::LocalPathOf(bound)) {
     // A volume that an older release provisioned gets its annotation only after the upgrade.

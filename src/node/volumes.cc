@@ -23,6 +23,7 @@
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "node/certificate_files.h"
 #include "node/host_paths.h"
+#include "node/kubelet_volumes.h"
 #include "node/mounts.h"
 #include "node/pod_disk.h"
 #include "node/pod_token.h"
@@ -236,7 +237,8 @@ absl::Status MakeEmptyDir(const corev1::Volume& volume, const std::string& dir,
     return absl::OkStatus();
   }
   if (access(dir.c_str(), F_OK) == 0) return absl::OkStatus();
-  const std::string whole = dir + "..new";  // No volume has such a name.
+  if (errno == ENOENT) unlink(dir.c_str());  // A link into a kubelet directory that was removed.
+  const std::string whole = dir + "..new";   // No volume has such a name.
   SKIFF_RETURN_IF_ERROR(MakeDir(whole, 0777));
   if (group) {
     if (chown(whole.c_str(), static_cast<uid_t>(-1), runtime::MappedId(*group)) != 0) {
@@ -293,6 +295,7 @@ absl::StatusOr<std::string> MakeVolume(const Context& in, const corev1::Volume& 
     }
     SKIFF_RETURN_IF_ERROR(
         runtime::AsFileOwner([&] { return MakeEmptyDir(volume, place, GroupOf(in.pod), tmpfs); }));
+    in.places.warn("FailedKubeletPath", ExposeEmptyDir(in.places, volume.name()));
     return place;
   }
   SKIFF_ASSIGN_OR_RETURN(const auto files, FilesOf(in, volume));
@@ -375,11 +378,25 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
   return out;
 }
 
+void MakeEmptyDirsForDrivers(const corev1::Pod& pod, const PodPlaces& places) {
+  if (places.host_paths == nullptr || !HasStorageVolumes(pod.spec())) return;
+  const std::set<std::string> mounted = UsedVolumes(pod.spec());
+  for (const corev1::Volume& volume : pod.spec().volumes()) {
+    if (!volume.volume_source().has_empty_dir() || !mounted.contains(volume.name())) continue;
+    if (!MakeVolumesDir(places.volumes_dir).ok()) return;
+    MakeVolume({pod, places, References()}, volume).IgnoreError();
+  }
+}
+
 absl::StatusOr<std::string> SetUpHostPath(const corev1::HostPathVolumeSource& source,
                                           const PodPlaces& places) {
   std::string path = source.path();
   if (places.host_paths != nullptr) {
     SKIFF_ASSIGN_OR_RETURN(path, places.host_paths->Resolve(path));
+    const std::string named = NormalizedPath(source.path());
+    if (IsPathWithin(named, kKubeletDir) || IsPathWithin(kKubeletDir, named)) {
+      places.warn("FailedKubeletPath", ExposeRegisteredVolumes(*places.host_paths));
+    }
   }
   const std::string& type = source.type();
   std::error_code error;
@@ -455,6 +472,8 @@ absl::Status UpdateVolumes(const corev1::Pod& pod, const PodPlaces& places,
     if (files.ok() && *files) {
       updated = runtime::AsFileOwner([&] { return PublishFiles(dir, **files, GroupOf(pod)); });
     }
+    // An older release may have started the pod.
+    if (volume.volume_source().has_empty_dir()) updated = ExposeEmptyDir(places, volume.name());
     if (!updated.ok()) result.Update(MountFailure(volume, updated));
   }
   return result;
@@ -510,6 +529,7 @@ bool ShowsPodFields(const corev1::PodSpec& spec) {
 absl::Status RemoveVolumes(const std::string& dir) {
   if (access(dir.c_str(), F_OK) != 0 && errno == ENOENT) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(RemoveStaging(dir));
+  SKIFF_RETURN_IF_ERROR(RemoveExposedVolumes(dir));
   SKIFF_RETURN_IF_ERROR(RemovePodDisk(dir));
   // RemoveTree never enters a mount. Most pods have none, and need no look at the mount table.
   if (runtime::RemoveTree(dir).ok()) return absl::OkStatus();

@@ -26,6 +26,10 @@ absl::StatusOr<std::map<std::string, std::string>> MakeVolumes(const corev1::Pod
                                                                const PodPlaces& places,
                                                                const References& references);
 
+// Creates the emptyDirs of a pod that may have CSI volumes, because some drivers write to them in
+// NodePublishVolume. MakeVolumes reports any failure later.
+void MakeEmptyDirsForDrivers(const corev1::Pod& pod, const PodPlaces& places);
+
 // Returns the names of the volumes that a container has. The pod waits for no others.
 std::set<std::string> UsedVolumes(const corev1::PodSpec& spec);
 

@@ -195,11 +195,11 @@ class Regrouping : public TreeWalk {
  public:
   explicit Regrouping(gid_t group) : group_(group) {}
 
-  // The root comes last, so that a root with the group means that the whole tree has it.
+  // The root comes last, so that a root with the group means that every file has been tried.
   absl::Status Apply(const std::string& dir) {
     const std::string root = dir + "/.";  // The directory itself may be a symbolic link.
-    if (!Walk(root.c_str())) first_.Update(absl::UnavailableError("cannot read all of " + dir));
-    if (first_.ok()) Change(AT_FDCWD, root.c_str());
+    if (!Walk(root.c_str())) return absl::UnavailableError("cannot read all of " + dir);
+    Change(AT_FDCWD, root.c_str());
     return first_;
   }
 
@@ -215,8 +215,10 @@ class Regrouping : public TreeWalk {
     if (info.st_gid == group_ && (info.st_mode & wanted) == wanted) return;
     if (parent != AT_FDCWD && IsMountRootAt(file.get(), "")) return;
     const std::string path = absl::StrCat("/proc/self/fd/", file.get());
-    if (chown(path.c_str(), static_cast<uid_t>(-1), group_) != 0 ||
-        chmod(path.c_str(), (info.st_mode & 07777) | wanted) != 0) {
+    if (chown(path.c_str(), static_cast<uid_t>(-1), group_) != 0) {
+      first_.Update(ErrnoStatus(errno, name));
+    }
+    if (chmod(path.c_str(), (info.st_mode & 07777) | wanted) != 0) {
       first_.Update(ErrnoStatus(errno, name));
     }
   }

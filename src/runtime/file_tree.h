@@ -23,7 +23,8 @@ int64_t DiskUsage(const std::string& dir);
 absl::Status RemoveTree(const std::string& path);
 
 // Gives the directory and all below it to the group, with read and write permission (fsGroup).
-// Skips symbolic links and mount points.
+// Skips symbolic links and mount points. Continues after a file that cannot be changed, and returns
+// the first such error. kUnavailable: the directory could not be read.
 absl::Status GiveTreeToGroup(const std::string& dir, gid_t group);
 
 // Returns whether something is mounted on the path. Does not wait for a network file system.

@@ -114,6 +114,26 @@ class HostPathsTest(unittest.TestCase):
         self.assertEqual(self.output_of("parent", WORKER, "ls /lib/kubelet/plugins",
                                         {"/var/lib": "/lib"}), "worker\n")
 
+    def test_a_shipper_finds_the_empty_dirs_of_earlier_pods(self):
+        self.start()
+        for node in SERVER, WORKER:
+            pod = image.pod(f"app-{node}", "echo 1 > /disk/log; echo 2 > /ram/log; sleep 1000",
+                            nodeName=node,
+                            volumes=[{"name": "disk", "emptyDir": {}},
+                                     {"name": "ram", "emptyDir": {"medium": "Memory"}}])
+            pod["spec"]["containers"][0]["volumeMounts"] = [
+                {"name": name, "mountPath": f"/{name}"} for name in ("disk", "ram")]
+            uid = run(self.api, pod)["metadata"]["uid"]
+            self.assertEqual(KUBELET.exists(), node == WORKER)
+            script = (f"cd /pods/{uid}/volumes/kubernetes.io~empty-dir || exit; "
+                      "until [ -s ram/log ]; do sleep 0.1; done; cat */log")
+            self.assertEqual(
+                self.output_of(f"shipper-{node}", node, script, {KUBELET / "pods": "/pods"}),
+                "1\n2\n")
+        setting.reset(self.server)
+        self.assertEqual(os.listdir(KUBELET / "pods"), [])
+        self.assertFalse((KUBELET / ".skiff-node").exists())
+
     def test_the_directories_of_a_kubelet_are_left_alone(self):
         self.start()
         (KUBELET / "pki").mkdir(parents=True)

@@ -202,6 +202,17 @@ class Containers(Case):
                                "cat /disk/log", mounts, volumes=volumes, securityContext=user)
             self.assertEqual(said.split(), expected.split())
 
+    def test_empty_dir_is_at_the_kubelets_path(self):
+        self.open()
+        volumes = [{"name": "work", "emptyDir": {}},
+                   {"name": "pods", "hostPath": {"path": "/var/lib/kubelet/pods"}}]
+        mounts = {"volumeMounts": [{"name": "work", "mountPath": "/work"},
+                                   {"name": "work", "mountPath": "/part", "subPath": "part"},
+                                   {"name": "pods", "mountPath": "/pods"}]}
+        script = ("echo 1 >/work/a; echo 2 >/part/b; "
+                  "cd /pods/*/volumes/kubernetes.io~empty-dir/work; cat a part/b")
+        self.assertEqual(self.output("own", script, mounts, volumes=volumes).split(), ["1", "2"])
+
     def test_enforced_claim_is_refused(self):
         cluster = self.open()
         cluster.apply("""

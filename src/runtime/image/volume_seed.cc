@@ -154,7 +154,8 @@ absl::Status SeedVolume(const Image& image, const std::string& path, const std::
     return AsFileOwner([&]() -> absl::Status {
       const StackedEntry source = FindStacked(layers, path);
       if (source.paths.empty() || !S_ISDIR(source.info.st_mode)) return absl::OkStatus();
-      const UniqueFd dir = OpenSeedDirectory(AT_FDCWD, volume.c_str());
+      // The path of an emptyDir may be a symbolic link.
+      const UniqueFd dir = OpenSeedDirectory(AT_FDCWD, (volume + "/.").c_str());
       if (!dir.valid()) return ErrnoStatus(errno, volume);
       SKIFF_ASSIGN_OR_RETURN(const bool awaits, AwaitsSeed(dir.get()));
       if (needed != nullptr) *needed = awaits;
