@@ -26,12 +26,16 @@ bool WasExpandedElsewhere(const corev1::PersistentVolumeClaim& claim, int64_t mo
              "volume.kubernetes.io/node-expansion-not-required");
 }
 
+bool IsExpansionInfeasible(const absl::Status& result) {
+  return absl::IsInvalidArgument(result) || absl::IsOutOfRange(result) || absl::IsNotFound(result);
+}
+
 void RecordExpansion(const absl::Status& result, const api::Quantity& size, absl::Time now,
                      corev1::PersistentVolumeClaimStatus* status) {
   if (!result.ok()) {
     api::SetCondition("NodeResizeError", "True", "", result.message(), now,
                       status->mutable_conditions());
-    if (absl::IsInvalidArgument(result) || absl::IsOutOfRange(result) || absl::IsNotFound(result)) {
+    if (IsExpansionInfeasible(result)) {
       (*status->mutable_allocated_resource_statuses())["storage"] = "NodeResizeInfeasible";
     }
     return;

@@ -19,6 +19,9 @@ bool WasExpandedElsewhere(const corev1::PersistentVolumeClaim& claim, int64_t mo
 
 int64_t ClaimCapacityBytes(const corev1::PersistentVolumeClaim& claim);
 
+// Returns whether a retry with the same size cannot succeed.
+bool IsExpansionInfeasible(const absl::Status& result);
+
 // Records the result of an expansion to `size`. An error that a retry cannot cure makes the
 // expansion infeasible, which lets the user request a smaller size.
 void RecordExpansion(const absl::Status& result, const api::Quantity& size, absl::Time now,

@@ -24,6 +24,7 @@ constexpr std::pair<const char*, std::string CsiMount::*> kCsiRecordFields[] = {
     {"name", &CsiMount::name},
     {"driver", &CsiMount::driver},
     {"volumeHandle", &CsiMount::handle},
+    {"stagingName", &CsiMount::staging_name},
     {"claim", &CsiMount::claim}};
 
 std::string CsiRecordsDir(const std::string& state_dir) { return state_dir + "/csi"; }
@@ -56,9 +57,16 @@ std::string CsiMount::TargetPath() const {
 }
 
 std::string CsiMount::StagingPath() const {
-  return block ? absl::StrCat(kCsiPluginDir, "volumeDevices/staging/",
-                              api::CsiDigest(absl::StrCat(driver, "/", handle)))
-               : absl::StrCat(kCsiPluginDir, driver, "/", api::CsiDigest(handle), "/globalmount");
+  if (!block) {
+    return absl::StrCat(kCsiPluginDir, driver, "/", api::CsiDigest(handle), "/globalmount");
+  }
+  return absl::StrCat(
+      kCsiPluginDir, "volumeDevices/staging/",
+      staging_name.empty() ? api::CsiDigest(absl::StrCat(driver, "/", handle)) : staging_name);
+}
+
+std::string CsiMount::DeviceLinkPath() const {
+  return absl::StrCat("/pods/", pod_uid, "/volumeDevices/kubernetes.io~csi/", name);
 }
 
 absl::Status WriteCsiRecord(const std::string& state_dir, const CsiMount& mount) {

@@ -20,6 +20,8 @@ struct CsiMount {
   std::string handle;
   std::string claim;   // Empty for an inline volume.
   bool block = false;  // The volume is a raw block device.
+  // Names a block volume's staging directory. Empty in older records, which used a digest.
+  std::string staging_name;
 
   bool is_inline() const { return claim.empty(); }
   // A local-path volume with an enforced size, for which the node only carries out expansion.
@@ -28,9 +30,10 @@ struct CsiMount {
     return driver == other.driver && handle == other.handle;
   }
 
-  // Both are relative to the kubelet directory, and begin with a slash.
+  // These are relative to the kubelet directory, and begin with a slash.
   std::string TargetPath() const;
   std::string StagingPath() const;
+  std::string DeviceLinkPath() const;  // Of a block volume: the pod's link to the target path.
 };
 
 absl::Status WriteCsiRecord(const std::string& state_dir, const CsiMount& mount);

@@ -82,7 +82,9 @@ absl::Status EnsureCsiRecord(const CsiJob& job, CsiProgress* progress) {
   return absl::OkStatus();
 }
 
-absl::Status CallNodeExpand(const CsiJob& job, const CsiSource& source, int64_t bytes) {
+absl::Status CallNodeExpand(const CsiJob& job, const CsiSource& source, int64_t bytes,
+                            CsiProgress* progress) {
+  SKIFF_RETURN_IF_ERROR(progress->expansion_rejection);
   if (job.mount.is_built_in()) {
     return GrowSizedVolume(absl::StrCat(LocalPathDir(job.state_dir), "/", job.mount.handle), bytes);
   }
@@ -99,11 +101,37 @@ absl::Status CallNodeExpand(const CsiJob& job, const CsiSource& source, int64_t 
   *request.mutable_volume_capability() = CsiCapabilityOf(job, source);
   SKIFF_RETURN_IF_ERROR(
       FetchCsiSecret(job, source.csi().node_expand_secret_ref(), request.mutable_secrets()));
-  return job.calls->CallDriver(job.driver.socket, "NodeExpandVolume", request);
+  absl::Status result = job.calls->CallDriver(job.driver.socket, "NodeExpandVolume", request);
+  // The CSI specification forbids a retry after these two codes.
+  if (absl::IsFailedPrecondition(result) || absl::IsUnimplemented(result)) {
+    result = absl::Status(
+        result.code(),
+        absl::StrCat(result.message(), "; the node tries again when a new pod mounts the volume"));
+    progress->expansion_rejection = result;
+  }
+  return result;
 }
 
-// Calls NodeUnpublishVolume or NodeUnstageVolume. Then removes the path, and up to `parents`
-// directories above it if they are empty.
+absl::Status LinkCsiDevice(const CsiJob& job) {
+  SKIFF_RETURN_IF_ERROR(MakeCsiDirectories(job, CsiParentOf(job.mount.DeviceLinkPath())));
+  const std::string link = job.kubelet_dir + job.mount.DeviceLinkPath();
+  const std::string device = PathForDriver(job, job.mount.TargetPath());
+  return symlink(device.c_str(), link.c_str()) == 0 || errno == EEXIST
+             ? absl::OkStatus()
+             : ErrnoStatus(errno, "create " + link);
+}
+
+// Removes the path, and up to `parents` directories above it if they are empty.
+absl::Status RemoveCsiPath(std::string path, int parents) {
+  if (remove(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, "remove " + path);
+  for (int i = 0; i < parents; ++i) {
+    path = CsiParentOf(path);
+    rmdir(path.c_str());
+  }
+  return absl::OkStatus();
+}
+
+// Calls NodeUnpublishVolume or NodeUnstageVolume. Then calls RemoveCsiPath.
 absl::Status UndoCsiStep(const CsiJob& job, const char* method, const std::string& relative,
                          int parents) {
   csi::UndoRequest request;
@@ -112,20 +140,13 @@ absl::Status UndoCsiStep(const CsiJob& job, const char* method, const std::strin
   const absl::Status undone = job.calls->CallDriver(job.driver.socket, method, request);
   // A volume that does not exist must not keep its pod for ever, unless something is mounted.
   if (!undone.ok() && !absl::IsNotFound(undone)) return undone;
-  std::string path = job.kubelet_dir + relative;
+  const std::string path = job.kubelet_dir + relative;
   if (runtime::IsMountRoot(path)) {
     if (!undone.ok()) return undone;
     return absl::FailedPreconditionError(
         absl::StrCat(method, " succeeded, but ", path, " is still mounted"));
   }
-  if (remove(path.c_str()) != 0 && errno != ENOENT) {
-    return ErrnoStatus(errno, absl::StrCat("after ", method, ", remove ", path));
-  }
-  for (int i = 0; i < parents; ++i) {
-    path = CsiParentOf(path);
-    rmdir(path.c_str());
-  }
-  return absl::OkStatus();
+  return Annotate(RemoveCsiPath(path, parents), absl::StrCat("after ", method));
 }
 
 }  // namespace
@@ -181,6 +202,7 @@ absl::Status PublishCsiMount(const CsiJob& job, CsiProgress* progress) {
                      "mount ",
                      kKubeletDir, "/pods with mountPropagation: Bidirectional"));
   }
+  if (job.mount.block) SKIFF_RETURN_IF_ERROR(LinkCsiDevice(job));
   progress->published = true;
   progress->needs_fs_group = CsiNeedsFsGroup(job, source);
   progress->republishes = source.settings.requires_republish();
@@ -202,20 +224,25 @@ absl::StatusOr<api::ObjectPtr> ExpandCsiMount(const CsiJob& job, CsiProgress* pr
   SKIFF_ASSIGN_OR_RETURN(const CsiSource source, FetchCsiSource(job));
   if (source.read_only && !job.mount.is_built_in()) return api::ObjectPtr();
   const api::Quantity size = api::AmountsOf(source.volume.capacity())["storage"];
-  const absl::Status result = CallNodeExpand(job, source, size.Value());
-  if (result.ok()) progress->capacity_bytes = size.Value();
+  const absl::Status result = CallNodeExpand(job, source, size.Value(), progress);
+  // An infeasible size is not tried again, even if another node has reached it.
+  if (result.ok() || (!awaited && IsExpansionInfeasible(result)))
+    progress->capacity_bytes = size.Value();
   absl::StatusOr<api::ObjectPtr> written = api::ObjectPtr();
   if (awaited) {
     auto changed = object->CopyAs<corev1::PersistentVolumeClaim>();
     RecordExpansion(result, size, job.clock->Now(), changed->mutable_status());
     written = job.calls->Commit(client::Write::Update(std::move(changed), "status"));
   }
-  if (!result.ok()) return result;
+  // After a rejection, only a failed write of the claim is retried.
+  if (!result.ok() && (written.ok() || progress->expansion_rejection.ok())) return result;
   return written;
 }
 
 absl::Status TearDownCsiMount(const CsiJob& job) {
   const CsiMount& mount = job.mount;
+  if (mount.block)
+    SKIFF_RETURN_IF_ERROR(RemoveCsiPath(job.kubelet_dir + mount.DeviceLinkPath(), 3));
   if (!mount.is_built_in()) {
     SKIFF_RETURN_IF_ERROR(
         UndoCsiStep(job, "NodeUnpublishVolume", mount.TargetPath(), mount.block ? 1 : 4));

@@ -21,6 +21,8 @@ struct CsiProgress {
   bool needs_fs_group = false;  // The node must apply the pod's fsGroup.
   bool republishes = false;     // The CSIDriver asks for NodePublishVolume at intervals.
   int64_t capacity_bytes = 0;   // Of the claim when the mount was made or last expanded.
+  // An error of NodeExpandVolume after which the call must not be repeated for this mount.
+  absl::Status expansion_rejection;
 };
 
 struct CsiJob {

@@ -24,6 +24,8 @@ constexpr absl::Duration kCsiRepublishInterval = absl::Minutes(1);
 // A wait is reported after about three seconds, and then once a minute.
 constexpr int kCsiQuietPolls = 5;
 constexpr int kCsiPollsPerEvent = 30;
+// A stopping node gives up on a teardown after about six seconds of errors.
+constexpr int kCsiReleaseAttempts = 7;
 
 // Returns nothing for other volumes, and for a claim that the pod may not use.
 std::optional<CsiMount> CsiMountOf(const corev1::Pod& pod, const corev1::Volume& volume,
@@ -52,6 +54,7 @@ std::optional<CsiMount> CsiMountOf(const corev1::Pod& pod, const corev1::Volume&
   mount.handle = source.csi().volume_handle();
   mount.claim = objects.claim->meta().name();
   mount.block = bound.spec().volume_mode() == "Block";
+  mount.staging_name = mount.name;
   return mount;
 }
 
@@ -81,7 +84,11 @@ bool CsiVolumes::Request(const corev1::Pod& pod, const References& references, P
     const auto [found, added] = entries_.try_emplace(key);
     Entry& entry = found->second;
     if (added) {
+      // A volume has one staging path on a node, whichever PersistentVolume names it.
+      const auto staged = absl::c_find_if(
+          entries_, [&](const auto& other) { return other.second.mount.IsSameVolume(*mount); });
       entry.mount = *mount;
+      if (staged != entries_.end()) entry.mount.staging_name = staged->second.mount.staging_name;
       ReportVolumesInUse();
       Step(key);
     } else if (entry.ready && entry.mount.IsSameVolume(*mount)) {
@@ -104,6 +111,37 @@ bool CsiVolumes::IsPending(const std::string& uid) const {
 bool CsiVolumes::Holds(const std::string& uid) const {
   const auto first = entries_.lower_bound({uid, ""});
   return first != entries_.end() && first->first.first == uid;
+}
+
+std::set<std::string> CsiVolumes::Consumers() const {
+  std::set<std::string> uids;
+  for (const auto& [key, entry] : entries_) {
+    if (!entry.mount.is_built_in()) uids.insert(key.first);
+  }
+  return uids;
+}
+
+void CsiVolumes::Release(const std::string& uid) {
+  released_.insert(uid);
+  OnPodChanged(uid);
+}
+
+bool CsiVolumes::IsReleasing(const std::string& uid) const {
+  return pods_listed_ && !stopped_ && absl::c_any_of(entries_, [&](const auto& each) {
+           const Entry& entry = each.second;
+           return each.first.first == uid && drivers_.registered().contains(entry.mount.driver) &&
+                  (entry.last != Operation::kTearDown || entry.failures < kCsiReleaseAttempts);
+         });
+}
+
+std::vector<std::string> CsiVolumes::TargetPathsOf(const std::string& uid) const {
+  std::vector<std::string> paths;
+  const std::string dir = node_.options.host_paths->kubelet_dir().value_or("");
+  for (const auto& [key, entry] : entries_) {
+    if (key.first != uid || entry.mount.is_built_in() || !entry.progress.recorded) continue;
+    paths.push_back(dir + entry.mount.TargetPath());
+  }
+  return paths;
 }
 
 void CsiVolumes::OnPodChanged(const std::string& uid) {
@@ -149,7 +187,7 @@ void CsiVolumes::Stop() {
 
 bool CsiVolumes::IsWanted(const std::string& uid) const {
   const PodRecordPtr pod = node_.Find(uid);
-  if (pod == nullptr || pod->removed) return false;
+  if (pod == nullptr || pod->removed || released_.contains(uid)) return false;
   return (pod->state && pod->state->alive) || pod->object == nullptr ||
          !IsTerminal(pod->object->As<corev1::Pod>());
 }
@@ -158,7 +196,7 @@ CsiVolumes::Operation CsiVolumes::NextOperation(const Entry& entry) const {
   if (!IsWanted(entry.mount.pod_uid)) return Operation::kTearDown;
   if (node_.Find(entry.mount.pod_uid)->object == nullptr) return Operation::kNone;
   if (!entry.progress.published || entry.republish) return Operation::kPublish;
-  return entry.expand ? Operation::kExpand : Operation::kNone;
+  return entry.expand && !entry.expansion_rejected ? Operation::kExpand : Operation::kNone;
 }
 
 absl::Status CsiVolumes::CheckCanRun(const Entry& entry, Operation operation) const {
@@ -254,6 +292,8 @@ void CsiVolumes::OnDone(const Key& key, Operation operation, const Outcome& outc
   if (operation == Operation::kExpand) {
     entry.ready = true;  // A failed expansion leaves the volume usable.
     entry.expand = entry.expand || !outcome.status.ok();
+    entry.expansion_rejected =
+        !outcome.status.ok() && outcome.status == entry.progress.expansion_rejection;
     if (has_pod) WatchClaim(key, pod->object->meta().namespace_());
   }
   if (outcome.expanded_claim != nullptr) {

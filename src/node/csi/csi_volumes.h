@@ -7,8 +7,10 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/csi/csi_node_writer.h"
 #include "node/csi/csi_operations.h"
@@ -32,6 +34,15 @@ class CsiVolumes {
   // Whether a volume of the pod is left. The pod is synced when one has been torn down.
   bool Holds(const std::string& uid) const;
 
+  // The UIDs of the pods that have a volume of an external driver.
+  std::set<std::string> Consumers() const;
+  // Tears down the volumes of a pod whose containers have ended because the node is stopping.
+  void Release(const std::string& uid);
+  // Whether that is in progress, with a driver that is registered and does not keep failing.
+  bool IsReleasing(const std::string& uid) const;
+  // The host paths at which external drivers may have published the pod's volumes.
+  std::vector<std::string> TargetPathsOf(const std::string& uid) const;
+
   // Tears down the volumes of a pod that has ended or has been removed.
   void OnPodChanged(const std::string& uid);
   // No operation runs until the node knows all of its pods.
@@ -50,6 +61,7 @@ class CsiVolumes {
     bool expand = true;      // The claim has to be examined.
     bool republish = false;  // The interval of requiresRepublish has passed.
     bool busy = false;
+    bool expansion_rejected = false;  // The driver's final error has been reported.
     Operation last = Operation::kNone;
     int failures = 0;  // Of `last`, in a row.
     Executor::TimerId retry = 0;
@@ -83,6 +95,7 @@ class CsiVolumes {
   CsiDrivers drivers_;
   CsiNodeWriter writer_;
   std::map<Key, Entry> entries_;
+  std::set<std::string> released_;  // By pod UID.
   bool pods_listed_ = false;
   bool stopped_ = false;
 };
