@@ -1,7 +1,9 @@
 #include "node/mounts.h"
 
+#include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -15,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "node/timed_syscall.h"
+#include "runtime/file_tree.h"
 
 namespace skiff::node {
 namespace {
@@ -97,6 +100,21 @@ absl::Status UnmountBelow(const std::string& dir) {
     SKIFF_RETURN_IF_ERROR(DetachMount(entry));
   }
   return absl::OkStatus();
+}
+
+absl::Status FlushAndUnmount(const std::string& path) {
+  if (!runtime::IsMountRoot(path)) return absl::OkStatus();
+  const absl::StatusOr<int> error = RunInHelperProcess(
+      [&path] {
+        const int fd = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        if (fd < 0) return errno == EACCES ? 0 : errno;  // EACCES: the server squashes root.
+        fsync(fd);                                       // For a block device.
+        return syncfs(fd) == 0 ? 0 : errno;
+      },
+      kFileSystemTimeout);
+  SKIFF_RETURN_IF_ERROR(DetachMount({path, ""}));
+  if (!error.ok()) return Annotate(error.status(), "flush " + path);
+  return *error == 0 ? absl::OkStatus() : ErrnoStatus(*error, "flush " + path);
 }
 
 }  // namespace skiff::node

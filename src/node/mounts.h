@@ -19,4 +19,8 @@ absl::Status MakeMountShared(const std::string& path);
 // Detaches every mount at or below `dir`, bind mounts included. The mounted data is not touched.
 absl::Status UnmountBelow(const std::string& dir);
 
+// Writes the cached data of the file system that is mounted at `path`, and detaches it even if that
+// fails. Does nothing if `path` is not a mount point.
+absl::Status FlushAndUnmount(const std::string& path);
+
 }  // namespace skiff::node

@@ -538,10 +538,9 @@ void Node::Sync(const std::string& uid) {
   if (plan.action == PodPlan::Action::kStartContainer && LacksNetwork(*pod)) {
     plan.action = PodPlan::Action::kStartSandbox;
   }
-  if (WaitsForImage(*pod, plan) || (plan.action == PodPlan::Action::kStartContainer &&
-                                    csi_ != nullptr && csi_->IsPending(uid))) {
-    plan.action = PodPlan::Action::kNone;
-  }
+  const bool starts = plan.action == PodPlan::Action::kStartContainer;
+  const bool waits = WaitsForImage(*pod, plan) || (starts && csi_ && csi_->IsPending(uid));
+  if (waits || shutdown_.Forbids(*pod, plan)) plan.action = PodPlan::Action::kNone;
   if (plan.whole_pod && !pod->memory.ending_since) BeginEndingPod(context_, now, *pod);
   if (!pod_status_.Delays(uid, *pod, plan)) pod_status_.Write(uid);
   // How it ended must be said first: after that nobody knows. The answer leads back here.
@@ -607,6 +606,7 @@ void Node::Halt() {
 }
 
 absl::Status Node::Stop(bool remove_pods) {
+  if (remove_pods) shutdown_.Expedite();
   Notification halted;
   Notification done;
   struct InHook {

@@ -257,7 +257,6 @@ class Node final : public client::NodeApi, private PodWorkers {
   ReportReader reports_;
   NodeStatusWriter node_status_{context_, evictor_, device_plugins_, [this] { OnHeartbeat(); }};
   LimitationReporter limitations_{context_};
-  PodShutdown shutdown_{context_};
 
   CountedPool pool_{this, /*own_threads=*/0};
   CountedPool probes_pool_{this, CountedPool::kOneEach};
@@ -269,6 +268,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   std::unique_ptr<LocalPathDeleter> volume_deleter_;   // Null until the node has started.
   std::unique_ptr<CsiVolumes> csi_;        // Null until then, and if pods are simulated.
   std::shared_ptr<StatsSampler> sampler_;  // Null until usage is first read.
+  PodShutdown shutdown_{context_, csi_};
 };
 
 }  // namespace skiff::node
