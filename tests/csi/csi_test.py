@@ -1,65 +1,19 @@
 """CSI volumes on a worker, with driver.py in a pod. The test provisions and resizes by hand."""
 
-import contextlib
 import json
 import signal
 import subprocess
 
-from deployment import CSI_DRIVER, NAME, STORAGE, Backend, attacher
-from storage_case import CLAIMS, NODE, VOLUMES, StorageCase, claim, consumer, main
+from deployment import NAME, STORAGE
+from driver_case import NODES, SECRETS, DriverCase, block_consumer
+from storage_case import CLAIMS, NODE, VOLUMES, claim, consumer, main
 from support import eventually, image
 from support.machines import PODS, Api
 
-SECRETS = "/api/v1/namespaces/default/secrets"
-NODES = "/api/v1/nodes"
 CONTEXT = "csi.storage.k8s.io/"
 
 
-class CsiTest(StorageCase):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.backend = Backend(cls.directory, cls.addClassCleanup)
-        cls.enterClassContext(attacher(cls.api, cls.backend))
-        cls.api.call("POST", f"{STORAGE}/csidrivers", CSI_DRIVER)
-        for name in ("stage", "publish", "expand", "controller"):
-            cls.api.call("POST", SECRETS, {"metadata": {"name": name}, "stringData": {"key": name}})
-        cls.start_driver()
-
-    @classmethod
-    def start_driver(cls):
-        cls.start({"metadata": {"name": "driver"},
-                   "spec": {**cls.backend.pod_spec(), "nodeName": NODE}})
-        eventually(lambda: cls.api.ask("GET", f"{STORAGE}/csinodes/{NODE}")[0], 200)
-
-    def provision(self, name, mode="Filesystem", access="ReadWriteOnce", **source):
-        """Creates a volume and its claim, and returns the volume's directory or file."""
-        kind = {"block": {}} if mode == "Block" else {"mount": {}}
-        self.backend.call("CreateVolume",
-                          self.backend.pb.CreateVolume(name=name, volume_capabilities=[kind]))
-        self.api.call("POST", VOLUMES, {"metadata": {"name": name}, "spec": {
-            "capacity": {"storage": "1Mi"}, "accessModes": [access], "volumeMode": mode,
-            "mountOptions": ["noatime"], "csi": {"driver": NAME, "volumeHandle": name, **source}}})
-        self.api.call("POST", CLAIMS, claim(name, "", "1Mi", volumeName=name, volumeMode=mode,
-                                            accessModes=[access]))
-        return self.backend.data / "volumes" / name / "data"
-
-    def attached_nodes(self, volume):
-        return [one["spec"]["nodeName"]
-                for one in self.api.get(f"{STORAGE}/volumeattachments")["items"]
-                if one["spec"]["source"]["persistentVolumeName"] == volume]
-
-    def node_status(self, field):
-        return json.dumps(self.api.get(f"{NODES}/{NODE}")["status"].get(field))
-
-    @contextlib.contextmanager
-    def fault(self, name):
-        (self.backend.data / name).touch()
-        try:
-            yield
-        finally:
-            (self.backend.data / name).unlink()
-
+class CsiTest(DriverCase):
     def test_registration_is_reported(self):
         eventually(lambda: self.api.get(f"{STORAGE}/csinodes/{NODE}")["spec"]["drivers"],
                    [{"name": NAME, "nodeID": NODE, "topologyKeys": [f"{NAME}/rack"]}])
@@ -133,11 +87,76 @@ class CsiTest(StorageCase):
 
     def test_block_volume(self):
         data = self.provision("raw", "Block")
-        pod = consumer("raw", "raw", "echo first > /dev/raw; busybox sync; head -c 5 /dev/raw")
-        pod["spec"]["containers"][0].update(
-            volumeMounts=[], volumeDevices=[{"name": "data", "devicePath": "/dev/raw"}])
+        pod = block_consumer("raw", "raw",
+                             "echo first > /dev/raw; busybox sync; head -c 5 /dev/raw")
         self.assertEqual(self.output(pod), "first")
         self.assertEqual(data.read_bytes()[:5], b"first")
+
+    def test_read_only_block_volumes_reject_writes(self):
+        files = {"by-claim": self.provision("by-claim", "Block"),
+                 "by-volume": self.provision("by-volume", "Block", readOnly=True),
+                 "local": self.provision_local_device("local")}
+        for name, data in files.items():
+            with self.subTest(name), open(data, "r+b", buffering=0) as disk:
+                disk.write(b"first")
+                source = {"claimName": name, "readOnly": name != "by-volume"}
+                pod = block_consumer(name, {"persistentVolumeClaim": source},
+                                     "exec 2>&1; echo later > /dev/raw; head -c 5 /dev/raw")
+                self.assertRegex(self.output(pod), "not permitted\nfirst$")
+                self.assertEqual(data.read_bytes()[:5], b"first")
+
+    def test_fs_group_continues_after_a_file_that_cannot_be_changed(self):
+        data = self.provision("squashed")
+        for name in "locked", "open":
+            (data / name).touch()
+        subprocess.run(["chattr", "+i", data / "locked"], check=True)
+        self.addCleanup(subprocess.run, ["chattr", "-i", data / "locked"], check=True)
+        self.start(consumer("squashed", "squashed", securityContext={"fsGroup": 1234}))
+        self.await_event("squashed", "FailedFsGroup", "locked: Operation not permitted")
+        self.assertEqual([(data / name).stat().st_gid for name in (".", "open", "locked")],
+                         [1234, 1234, 0])
+        self.delete("squashed")
+
+    def test_rejected_expansion_waits_for_the_next_pod(self):
+        self.provision("offline")
+        self.start(consumer("offline", "offline"))
+        path = f"{CLAIMS}/offline"
+        self.api.call("PATCH", f"{VOLUMES}/offline", {"spec": {"capacity": {"storage": "2Mi"}}})
+        with self.fault("fail-NodeExpandVolume", "FAILED_PRECONDITION"):
+            self.api.call("PATCH", f"{path}/status", {
+                "status": {"allocatedResourceStatuses": {"storage": "NodeResizePending"}}})
+            self.await_event("offline", "VolumeResizeFailed", "injected failure")
+            self.assertIn("NodeResizeError", json.dumps(self.api.get(path)["status"]))
+            self.api.call("PATCH", path, {"metadata": {"labels": {"changed": "yes"}}})
+            self.output(image.pod("meanwhile", "sleep 1"))
+            self.delete("offline")
+        self.assertEqual(len(self.backend.calls("NodeExpandVolume", "offline")), 1)
+        self.output(consumer("offline", "offline", "true"))
+        self.assertEqual(self.api.get(path)["status"]["capacity"]["storage"], "2Mi")
+
+    def test_volumes_with_one_handle_share_an_attachment(self):
+        self.provision("twin")
+        self.api.call("POST", VOLUMES, {"metadata": {"name": "alias"}, "spec": {
+            **self.api.get(f"{VOLUMES}/twin")["spec"], "claimRef": None}})
+        self.api.call("POST", CLAIMS, claim("alias", "", "1Mi", volumeName="alias"))
+        (self.backend.data / "nodes/far").touch()
+        self.api.call("POST", NODES, {"spec": {"unschedulable": True}, "metadata": {
+            "name": "far",
+            "annotations": {"volumes.kubernetes.io/controller-managed-attach-detach": "true"}}})
+        self.addCleanup(self.api.call, "DELETE", f"{NODES}/far")
+
+        def attached():
+            return self.attached_nodes("twin") + self.attached_nodes("alias")
+        self.start(consumer("twin", "twin"))
+        self.api.call("POST", PODS, consumer("far", "alias", nodeName="far"))
+        self.await_event("far", "Multi-Attach error", NODE)
+        self.start(consumer("near", "alias"))
+        self.delete("twin")
+        self.assertEqual(attached(), [NODE])
+        self.delete("near")
+        eventually(attached, ["far"])
+        self.api.call("DELETE", f"{PODS}/far?gracePeriodSeconds=0")
+        eventually(attached, [])
 
     def test_read_write_once_pod_holds_without_the_scheduler(self):
         self.provision("sole", access="ReadWriteOncePod")
@@ -263,4 +282,4 @@ class CsiTest(StorageCase):
 
 
 if __name__ == "__main__":
-    main("protoc", "/usr/sbin/losetup")
+    main("protoc", "chattr", "/usr/sbin/losetup")

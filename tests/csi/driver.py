@@ -4,7 +4,8 @@ All instances share DATA, as they would share a storage server.
     python3 driver.py NODE DATA SOCKET [REGISTRATION_SOCKET]
 
 Each call is appended to DATA/calls as a line of JSON. While the file DATA/fail-METHOD exists, that
-method fails; while DATA/skip-METHOD exists, it reports success and does nothing.
+method fails, with the status code that the file names or else INTERNAL. While DATA/skip-METHOD
+exists, it reports success and does nothing.
 """
 
 import concurrent.futures
@@ -90,8 +91,9 @@ class Driver(grpc.GenericRpcHandler):
             try:
                 if missing := [field for field in required if field not in given]:
                     raise RpcError(Code.INVALID_ARGUMENT, f"{missing[0]} is missing")
-                if (self.data / f"fail-{name}").exists():
-                    raise RpcError(Code.INTERNAL, "injected failure")
+                with contextlib.suppress(FileNotFoundError):
+                    code = (self.data / f"fail-{name}").read_text() or "INTERNAL"
+                    raise RpcError(Code[code], "injected failure")
                 skipped = (self.data / f"skip-{name}").exists()
                 return (None if skipped else method(self, request)) or pb.Empty()
             except RpcError as error:
