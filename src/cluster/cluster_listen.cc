@@ -36,7 +36,8 @@ void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& 
   WorkerRoutesOptions routes{authority_,
                              {{client::kNetworkSetting, network_.Encode()}},
                              control_plane_.get(),
-                             nodes_->images()};
+                             nodes_->images(),
+                             all_nodes_->origin()};
   if (options_.ipv6_routed) routes.settings[kIpv6RoutedSetting] = "true";
   worker_routes_ = std::make_unique<WorkerRoutes>(std::move(routes));
   api_threads_->SetWorkerRoutes(worker_routes_.get());

@@ -90,8 +90,8 @@ absl::Status LocalCluster::Start() {
   if (!settles) StartControllers();
   if (manifests_) SKIFF_RETURN_IF_ERROR(manifests_->Start(absl::Seconds(ready.ok() ? 30 : 0)));
   if (backups_ != nullptr) {
-    SKIFF_RETURN_IF_ERROR(backups_->Start(
-        {control_plane_.get(), AllNodes(), nodes_->images(), front_.get(), &metrics_, keys_}));
+    SKIFF_RETURN_IF_ERROR(backups_->Start({control_plane_.get(), AllNodes(), nodes_->images(),
+                                           front_.get(), &metrics_, keys_}));
   }
   if (options_.auto_advance) {
     auto_advance_ = std::make_shared<AutoAdvance>(AutoAdvance::Parts{
@@ -346,11 +346,13 @@ absl::Status LocalCluster::StartNodes(LocalNodesOptions nodes) {
   SKIFF_ASSIGN_OR_RETURN(
       nodes_, LocalNodes::Start(std::move(nodes), Served(), loops_.get(), sink_, &metrics_));
   if (control_plane_ != nullptr && !authority_.key_pem.empty()) {
-    all_nodes_ =
-        std::make_unique<ClusterNodes>(nodes_.get(), &control_plane_->server(), authority_);
+    // A cluster without members has one server, so its origin need not be stored.
+    const uint64_t origin = identity_ ? identity_->cluster_id : Rng::FromSystem().Next();
+    all_nodes_ = std::make_unique<ClusterNodes>(nodes_.get(), &control_plane_->server(), authority_,
+                                                absl::StrCat(origin));
   }
   if (member_kubelet_ == nullptr) return absl::OkStatus();
-  return member_kubelet_->Serve(authority_, nodes_.get());
+  return member_kubelet_->Serve(authority_, all_nodes_->origin(), nodes_.get());
 }
 
 client::NodeDirectory* LocalCluster::AllNodes() const {

@@ -14,12 +14,14 @@
 #include "base/mutex.h"
 #include "base/tls.h"
 #include "base/uv_executor.h"
+#include "streaming/kubelet_caller.h"
 
 namespace skiff::streaming {
 
 struct KubeletEndpoint {
   std::string address;      // "IP:PORT"
   std::string common_name;  // That the server's certificate must have.
+  KubeletCaller caller;
 };
 
 class KubeletDialer {

@@ -33,7 +33,7 @@ class ServedStream final : public http::DuplexUser,
         connection_(std::move(connection)),
         channel_(std::make_shared<Channel>(loop)) {}
 
-  void Open(client::NodeApi* node, const NodeRequest& request) {
+  void Start(client::NodeDirectory* nodes, const NodeRequest& request, const CheckCaller& check) {
     const auto self = shared_from_this();
     channel_->Start(
         {[self](std::string bytes) { self->connection_->Write(std::move(bytes)); },
@@ -41,6 +41,18 @@ class ServedStream final : public http::DuplexUser,
          [self] { self->PauseSource(false); },
          [self](const absl::Status&) { self->connection_->Close(); }});
     connection_->Use(self);
+    check(request.caller, [self, nodes, request](bool own_cluster) {
+      if (self->released_) return;
+      if (own_cluster) return self->Open(nodes->Find(request.node), request);
+      self->End(absl::UnavailableError(absl::StrCat(
+          "node ", request.node, " does not report to this cluster: it reaches no server, or ",
+          "belongs to another copy of the cluster")));
+    });
+  }
+
+ private:
+  void Open(client::NodeApi* node, const NodeRequest& request) {
+    const auto self = shared_from_this();
     if (node == nullptr) {
       return End(absl::UnavailableError(
           absl::StrCat("node ", request.node, " does not run behind this kubelet address")));
@@ -74,7 +86,6 @@ class ServedStream final : public http::DuplexUser,
                       std::move(sink), std::move(started));
   }
 
- private:
   void OnBytes(absl::string_view bytes) override { channel_->OnBytes(bytes); }
   void OnInputEnd() override { connection_->Close(); }
   void OnWritten() override {}
@@ -161,7 +172,8 @@ class ServedStream final : public http::DuplexUser,
   bool released_ = false;
 };
 
-void ServeKubeletRequest(http::Exchange& exchange, Executor* loop, client::NodeDirectory* nodes) {
+void ServeKubeletRequest(http::Exchange& exchange, Executor* loop, client::NodeDirectory* nodes,
+                         const CheckCaller& check) {
   if (exchange.tls() == nullptr || exchange.tls()->peer_common_name() != kKubeletClientName) {
     return http::SendText(exchange, 403, "only the API server may call the kubelet\n");
   }
@@ -179,8 +191,7 @@ void ServeKubeletRequest(http::Exchange& exchange, Executor* loop, client::NodeD
   head.headers.emplace_back("Upgrade", kChannelProtocol);
   std::shared_ptr<http::Duplex> connection = exchange.Upgrade(std::move(head));
   if (connection == nullptr) return;
-  std::make_shared<ServedStream>(loop, std::move(connection))
-      ->Open(nodes->Find(request->node), *request);
+  std::make_shared<ServedStream>(loop, std::move(connection))->Start(nodes, *request, check);
 }
 
 absl::StatusOr<TlsContext> KubeletServerTls(const TlsIdentity& identity,
@@ -213,13 +224,14 @@ absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip, bool stan
   return out;
 }
 
-KubeletServer::KubeletServer(UvExecutor* loop, TlsContext tls, client::NodeDirectory* nodes)
+KubeletServer::KubeletServer(UvExecutor* loop, TlsContext tls, client::NodeDirectory* nodes,
+                             CheckCaller check)
     : loop_(loop),
       nodes_(nodes),
       http_(
           loop, KubeletLimits(),
-          [loop, nodes](const std::shared_ptr<http::Exchange>& exchange) {
-            ServeKubeletRequest(*exchange, loop, nodes);
+          [loop, nodes, check = std::move(check)](const std::shared_ptr<http::Exchange>& exchange) {
+            ServeKubeletRequest(*exchange, loop, nodes, check);
           },
           std::move(tls)),
       listener_(loop, [this](UniqueFd connection) { Dispatch(std::move(connection)); }) {}
@@ -250,9 +262,10 @@ absl::Status KubeletServer::ServeReports(ReportServerOptions options) {
 
 absl::StatusOr<std::unique_ptr<KubeletServer>> KubeletServer::Start(
     UvExecutor* loop, UniqueFd socket, const TlsIdentity& identity,
-    const std::string& kubelet_ca_pem, client::NodeDirectory* nodes) {
+    const std::string& kubelet_ca_pem, client::NodeDirectory* nodes, CheckCaller check) {
   SKIFF_ASSIGN_OR_RETURN(TlsContext tls, KubeletServerTls(identity, kubelet_ca_pem));
-  std::unique_ptr<KubeletServer> out(new KubeletServer(loop, std::move(tls), nodes));
+  std::unique_ptr<KubeletServer> out(
+      new KubeletServer(loop, std::move(tls), nodes, std::move(check)));
   // Dispatch needs the ClientHello, so a connection is accepted only once it has data (tcp(7)).
   const int hello_seconds = 10;
   setsockopt(socket.get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &hello_seconds, sizeof hello_seconds);

@@ -4,6 +4,7 @@
 // Threads: any but its loop's; the calls block until the loop has done them.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -14,6 +15,7 @@
 #include "client/node_api.h"
 #include "http/http_server.h"
 #include "http/listener.h"
+#include "streaming/kubelet_caller.h"
 #include "streaming/report_server.h"
 
 namespace skiff::streaming {
@@ -32,13 +34,19 @@ struct KubeletSocket {
 // are http::Bind's.
 absl::StatusOr<KubeletSocket> BindKubeletSocket(const std::string& ip, bool standard = true);
 
+// Calls `done`, now or later on the server's loop, with whether the nodes report to the caller's
+// cluster.
+using CheckCaller =
+    std::function<void(const KubeletCaller& caller, std::function<void(bool)> done)>;
+
 class KubeletServer {
  public:
   // `loop` and `nodes` outlive the server. kInvalidArgument: a certificate is malformed.
   static absl::StatusOr<std::unique_ptr<KubeletServer>> Start(UvExecutor* loop, UniqueFd socket,
                                                               const TlsIdentity& identity,
                                                               const std::string& kubelet_ca_pem,
-                                                              client::NodeDirectory* nodes);
+                                                              client::NodeDirectory* nodes,
+                                                              CheckCaller check);
   // Ends every stream. Destroy the server before its nodes stop, and stop the loop after them.
   ~KubeletServer();
 
@@ -50,7 +58,7 @@ class KubeletServer {
   absl::Status ServeReports(ReportServerOptions options);
 
  private:
-  KubeletServer(UvExecutor* loop, TlsContext tls, client::NodeDirectory* nodes);
+  KubeletServer(UvExecutor* loop, TlsContext tls, client::NodeDirectory* nodes, CheckCaller check);
   void Dispatch(UniqueFd connection);
 
   UvExecutor* const loop_;

@@ -48,6 +48,8 @@ std::string RequestHead(const NodeRequest& request) {
   const auto flag = [&add](absl::string_view name, bool set) {
     if (set) add(name, 1);
   };
+  add("origin", request.caller.origin);
+  flag("unconfirmed", request.caller.unconfirmed);
   add("namespace", request.pod_namespace);
   add("pod", request.pod);
   if (request.kind == NodeRequest::Kind::kLogs) {
@@ -89,6 +91,7 @@ absl::StatusOr<NodeRequest> ParseNodeRequest(const http::Request& request) {
   if (path == std::end(kRequestPaths)) return absl::NotFoundError("404 page not found");
   NodeRequest out;
   out.kind = static_cast<NodeRequest::Kind>(path - std::begin(kRequestPaths));
+  out.caller = {std::string(request.Query("origin")), request.Flag("unconfirmed")};
   out.node = std::string(request.Query("node"));
   out.pod_namespace = std::string(request.Query("namespace"));
   out.pod = std::string(request.Query("pod"));

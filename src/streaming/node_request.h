@@ -15,12 +15,14 @@
 #include "absl/status/statusor.h"
 #include "client/node_api.h"
 #include "http/message.h"
+#include "streaming/kubelet_caller.h"
 
 namespace skiff::streaming {
 
 struct NodeRequest {
   enum class Kind { kLogs, kProcess, kPort, kStats, kExport, kReport };
   Kind kind = Kind::kLogs;
+  KubeletCaller caller;
   std::string node;
   std::string pod_namespace;
   std::string pod;

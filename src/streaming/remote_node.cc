@@ -25,9 +25,10 @@ class RemoteCall : public std::enable_shared_from_this<RemoteCall> {
         sink_(std::move(sink)),
         started_(std::move(started)) {}
 
-  void Begin(const absl::StatusOr<KubeletEndpoint>& endpoint, const NodeRequest& request) {
+  void Begin(const absl::StatusOr<KubeletEndpoint>& endpoint, NodeRequest request) {
     node_ = request.node;
     if (!endpoint.ok()) return End(Unreachable(endpoint.status()));
+    request.caller = endpoint->caller;
     const std::weak_ptr<Channel> channel = channel_;
     id_ = dialer_->Open(*endpoint, RequestHead(request),
                         {executor_,

@@ -1,7 +1,9 @@
 """A server with real pods on a host of its own, and helpers for its backups."""
 
+import io
 import json
 import subprocess
+import tarfile
 import unittest
 
 from support import SKIFF, eventually, image, machines, real_cluster, temporary_directory
@@ -35,11 +37,11 @@ class BackupCase(unittest.TestCase):
         self.addCleanup(subprocess.run, ["umount", "-l", path], check=True)
         return path
 
-    def server(self, *flags, name="a", data=None, command="server"):
+    def server(self, *flags, name="a", data=None, command="server", nodes=1):
         """Returns a server that has not been started."""
         data = self.directory / (data or name)
         self.addCleanup(skiff, "reset", "--data-dir", data)
-        server = machines.Server(self.directory, name, self.addCleanup, "--nodes", "1",
+        server = machines.Server(self.directory, name, self.addCleanup, "--nodes", str(nodes),
                                  "--backup-config", self.config, "--eviction-hard", "none", *flags,
                                  host=self.host, command=command)
         server.data = data
@@ -70,6 +72,24 @@ class BackupCase(unittest.TestCase):
         eventually(lambda: server.api.phase(name), "Running")
         volume = server.api.get(f"{CLAIMS}/{name}")["spec"]["volumeName"]
         return next(self.directory.glob(f"*/nodes/*/local-path/{volume}"))
+
+    def simulated_claim(self, server):
+        server.api.call("POST", CLAIMS, {"metadata": {"name": "db"}, "spec": {
+            "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}})
+        server.api.call("POST", machines.PODS, image.pod(
+            "db", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "db"}}]))
+        return eventually(lambda: server.api.get(f"{CLAIMS}/db")["spec"].get("volumeName"))
+
+    def load_small_image(self, data, name, content=b"content"):
+        """Loads an image that has only the file /payload."""
+        layer = io.BytesIO()
+        with tarfile.open(fileobj=layer, mode="w") as archive:
+            image.add_entry(archive, "payload", content)
+        image.write_archive(self.directory / "small.tar", layer.getvalue(), [([name], {})])
+        skiff("image", "load", "--data-dir", data, self.directory / "small.tar")
+
+    def verify(self, server, *words, code=0):
+        return skiff("backup", "verify", "--data-dir", server.data, *words, code=code)
 
     def create(self, server, code=0):
         return skiff("backup", "create", "--data-dir", server.data, code=code)

@@ -75,6 +75,7 @@ void ServerPool::Start() { Probe(); }
 
 void ServerPool::Stop() {
   stopped_ = true;
+  on_refreshed_.clear();
   loop_->Cancel(timer_);
   http_->Cancel(probe_);
   for (const auto& [id, pending] : std::exchange(calls_, {})) http_->Cancel(pending.request);
@@ -88,6 +89,12 @@ void ServerPool::Reconnect() {
   AbortAttempts(absl::UnavailableError("this machine's address has changed"));
   http_ = std::make_unique<http::AsyncClient>();
   backoff_ = absl::ZeroDuration();
+  Probe();
+}
+
+void ServerPool::Refresh(std::function<void()> done) {
+  if (stopped_) return;
+  on_refreshed_.push_back(std::move(done));
   Probe();
 }
 
@@ -113,7 +120,7 @@ void ServerPool::OnProbeSuccess(const std::string& body) {
   const auto servers = ParseServerList(body);
   if (!servers.ok()) return OnProbeFailure(servers.status());
   // After a reboot the server's old connections are gone, and an idle watch would never notice.
-  if (std::exchange(instance_, servers->instance) != servers->instance) {
+  if (std::exchange(last_probe_, *servers).instance != servers->instance) {
     AbortAttempts(absl::UnavailableError("the API server has restarted"));
   }
   if (offline()) logger_.Warning("reconnected to the API server at %s", current_);
@@ -125,6 +132,7 @@ void ServerPool::OnProbeSuccess(const std::string& body) {
   Learn(servers->addresses);
   timer_ = loop_->PostAfter(kProbePeriod, [this] { Probe(); });
   for (const CallId id : CallIds(/*sent=*/false)) Dispatch(id);
+  for (const auto& done : std::exchange(on_refreshed_, {})) done();
 }
 
 void ServerPool::OnProbeFailure(const absl::Status& why) {
@@ -144,6 +152,7 @@ void ServerPool::OnProbeFailure(const absl::Status& why) {
   }
   backoff_ = std::clamp(backoff_ * 2, kMinProbeBackoff, kMaxProbeBackoff);
   timer_ = loop_->PostAfter(backoff_ * (0.5 + loop_->rng().Unit() / 2), [this] { Probe(); });
+  for (const auto& done : std::exchange(on_refreshed_, {})) done();
 }
 
 void ServerPool::Learn(const std::vector<std::string>& members) {

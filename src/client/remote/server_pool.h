@@ -15,6 +15,7 @@
 
 #include "base/executor.h"
 #include "base/log.h"
+#include "client/remote/worker_protocol.h"
 #include "http/async_client.h"
 
 namespace skiff::client {
@@ -54,6 +55,8 @@ class ServerPool {
   void Stop();
   // Closes every connection and probes at once. Call it after the machine's address has changed.
   void Reconnect();
+  // Probes at once, and calls `done` when a server has answered or all have failed.
+  void Refresh(std::function<void()> done);
 
   CallId Send(Call call);
   // An `on_done` that was already posted still runs.
@@ -66,6 +69,8 @@ class ServerPool {
   const std::vector<std::string>& addresses() const { return addresses_; }
   // The server that answered last, or "".
   const std::string& current() const { return answered_; }
+  // The response of current().
+  const ServerList& last_probe() const { return last_probe_; }
   const http::ClientTls& tls() const { return tls_; }
   Executor* loop() const { return loop_; }  // Any thread.
 
@@ -96,7 +101,8 @@ class ServerPool {
   CallId next_id_ = 1;
   std::string current_;  // The server in use, or being probed.
   std::string answered_;
-  std::string instance_;  // Of the process at `answered_`.
+  ServerList last_probe_;
+  std::vector<std::function<void()>> on_refreshed_;
   bool healthy_ = false;  // Calls are sent at once.
   bool stopped_ = false;
   size_t failures_ = 0;   // Probes in a row.

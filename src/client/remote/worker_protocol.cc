@@ -70,6 +70,8 @@ std::string ToJson(const Enrollment& enrollment) {
 std::string ToJson(const ServerList& servers) {
   JsonValue out = JsonValue::Object();
   out.Member("instance") = JsonValue::String(servers.instance);
+  out.Member("origin") = JsonValue::String(servers.origin);
+  out.Member("soleServer") = JsonValue::Bool(servers.sole_server);
   JsonValue& addresses = out.Member("addresses") = JsonValue::Array();
   for (const std::string& address : servers.addresses) {
     addresses.items().push_back(JsonValue::String(address));
@@ -106,6 +108,8 @@ absl::StatusOr<ServerList> ParseServerList(absl::string_view json) {
   SKIFF_ASSIGN_OR_RETURN(const JsonValue message, ParseWorkerMessage(json, {"instance"}));
   ServerList out;
   out.instance = message.TextOf("instance");
+  out.origin = message.TextOf("origin");
+  if (const JsonValue* sole = message.Find("soleServer")) out.sole_server = sole->boolean();
   if (const JsonValue* addresses = message.Find("addresses")) {
     for (const JsonValue& address : addresses->items()) out.addresses.push_back(address.text());
   }

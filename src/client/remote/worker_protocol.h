@@ -8,6 +8,7 @@
 //   GET    /skiff/v1/servers  node                          ServerList; fails without a quorum
 //   GET    /skiff/v1/image    node or member                ?reference=R: {"id","config","layers"}
 //                                                           and with &layer=N that layer's tar
+//                             member                        ?list=1: all loaded images
 //
 // Threads: any.
 #pragma once
@@ -57,6 +58,9 @@ struct Enrollment {
 struct ServerList {
   std::string instance;                // Changes when the answering process restarts.
   std::vector<std::string> addresses;  // "HOST:PORT" of every member's API.
+  // See streaming/kubelet_caller.h. An older release sends neither.
+  std::string origin = {};
+  bool sole_server = false;
 };
 
 std::string ToJson(const EnrollRequest& request);

@@ -5,6 +5,7 @@
 #include "apiserver/auth/node_identity.h"
 #include "base/status.h"
 #include "cluster/workers/node_enrollment.h"
+#include "store/snapshot_file.h"
 #include "streaming/kubelet_server.h"
 #include "streaming/remote_node.h"
 
@@ -22,11 +23,21 @@ absl::StatusOr<TlsContext> KubeletClientTls(const TlsIdentity& api_authority) {
   return TlsContext::Make(options);
 }
 
+// A restore raises the store's revision by kRestoreStep, and the objects keep theirs.
+bool LeasePredatesRestore(const store::Snapshot& state, const std::string& node) {
+  const api::ObjectPtr lease =
+      state.Get(store::Key(api::ResourceOf<coordinationv1::Lease>(), "kube-node-lease", node));
+  return lease != nullptr && state.revision() >= lease->revision() + store::kRestoreStep;
+}
+
 }  // namespace
 
 ClusterNodes::ClusterNodes(client::NodeDirectory* local, apiserver::Server* server,
-                           TlsIdentity api_authority)
-    : local_(local), server_(server), api_authority_(std::move(api_authority)) {}
+                           TlsIdentity api_authority, std::string origin)
+    : local_(local),
+      server_(server),
+      api_authority_(std::move(api_authority)),
+      origin_(std::move(origin)) {}
 
 absl::StatusOr<streaming::KubeletEndpoint> ClusterNodes::Resolve(const std::string& name) const {
   const api::ObjectPtr node =
@@ -36,15 +47,23 @@ absl::StatusOr<streaming::KubeletEndpoint> ClusterNodes::Resolve(const std::stri
   if (address == node->meta().annotations().end()) {
     return absl::UnavailableError("it has not reported the address of its kubelet");
   }
+  const bool unconfirmed = LeasePredatesRestore(*server_->snapshot(), name);
+  // A kubelet of an older release would serve a restored copy of its cluster.
+  if (unconfirmed && !node->meta().annotations().contains(kChecksOriginAnnotation)) {
+    return absl::FailedPreconditionError(
+        "it does not report to this cluster, which was restored; it may belong to the original");
+  }
   const bool is_worker = !apiserver::KeyIdOf(*node).empty();
   return streaming::KubeletEndpoint{
-      address->second, is_worker ? apiserver::kNodeUserPrefix + name : kMemberKubeletName};
+      address->second,
+      is_worker ? apiserver::kNodeUserPrefix + name : kMemberKubeletName,
+      {origin_, unconfirmed}};
 }
 
 client::NodeApi* ClusterNodes::Find(absl::string_view node_name) {
   if (client::NodeApi* local = local_->Find(node_name)) return local;
   const std::string name(node_name);
-  if (!Resolve(name).ok()) return nullptr;
+  if (absl::IsUnavailable(Resolve(name).status())) return nullptr;
   MutexLock lock(&mutex_);
   if (stopped_) return nullptr;
   if (dialer_ == nullptr) {

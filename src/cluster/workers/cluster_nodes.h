@@ -17,6 +17,8 @@ namespace skiff::cluster {
 
 // A Node's annotation with the "HOST:PORT" of its kubelet server.
 inline constexpr char kKubeletAddressAnnotation[] = "skiff.dev/kubelet-address";
+// Present on the Node of a worker that compares a caller's origin with that of its server.
+inline constexpr char kChecksOriginAnnotation[] = "skiff.dev/checks-origin";
 // The common name under which a member acts for its own nodes: as their kubelet server, and when it
 // fetches images for them.
 inline constexpr char kMemberKubeletName[] = "skiff:member";
@@ -24,7 +26,11 @@ inline constexpr char kMemberKubeletName[] = "skiff:member";
 class ClusterNodes final : public client::NodeDirectory {
  public:
   // `local` and `server` outlive every call of Find.
-  ClusterNodes(client::NodeDirectory* local, apiserver::Server* server, TlsIdentity api_authority);
+  ClusterNodes(client::NodeDirectory* local, apiserver::Server* server, TlsIdentity api_authority,
+               std::string origin);
+
+  // See streaming/kubelet_caller.h.
+  const std::string& origin() const { return origin_; }
 
   client::NodeApi* Find(absl::string_view node_name) override;
 
@@ -37,6 +43,7 @@ class ClusterNodes final : public client::NodeDirectory {
   client::NodeDirectory* const local_;
   apiserver::Server* const server_;
   const TlsIdentity api_authority_;
+  const std::string origin_;
   Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::shared_ptr<streaming::KubeletDialer> dialer_ ABSL_GUARDED_BY(mutex_);  // Made on first use.

@@ -21,14 +21,18 @@ absl::StatusOr<std::unique_ptr<MemberKubelet>> MemberKubelet::Bind(
   return out;
 }
 
-absl::Status MemberKubelet::Serve(const TlsIdentity& api_authority, client::NodeDirectory* nodes) {
+absl::Status MemberKubelet::Serve(const TlsIdentity& api_authority, const std::string& origin,
+                                  client::NodeDirectory* nodes) {
   SKIFF_ASSIGN_OR_RETURN(const TlsIdentity authority, KubeletAuthority(api_authority));
   SKIFF_ASSIGN_OR_RETURN(
       const TlsIdentity identity,
       IssueCertificate(authority, {.common_name = kMemberKubeletName}, absl::UnixEpoch()));
+  const auto check = [origin](const streaming::KubeletCaller& caller, const auto& done) {
+    done(streaming::IsOwnCluster(caller, origin, /*sole_server=*/false));
+  };
   SKIFF_ASSIGN_OR_RETURN(server_,
                          streaming::KubeletServer::Start(&loop_, std::move(socket_), identity,
-                                                         authority.certificate_pem, nodes));
+                                                         authority.certificate_pem, nodes, check));
   return absl::OkStatus();
 }
 

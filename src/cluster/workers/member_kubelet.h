@@ -25,7 +25,8 @@ class MemberKubelet {
     return host_ == ip || host_.empty() || host_ == "0.0.0.0" || host_ == "::";
   }
 
-  absl::Status Serve(const TlsIdentity& api_authority, client::NodeDirectory* nodes);
+  absl::Status Serve(const TlsIdentity& api_authority, const std::string& origin,
+                     client::NodeDirectory* nodes);
   // Call after Serve.
   absl::Status ServeReports(streaming::ReportServerOptions options) {
     return server_->ServeReports(std::move(options));

@@ -101,13 +101,25 @@ absl::Status ServerLink::ServeKubelet(UniqueFd socket, client::NodeDirectory* no
     const client::Enrollment& enrollment = identity_.enrollment;
     auto server = streaming::KubeletServer::Start(
         &loop_, std::move(socket), {enrollment.serving_certificate_pem, directory_->key_pem()},
-        enrollment.kubelet_ca_pem, nodes);
+        enrollment.kubelet_ca_pem, nodes, std::bind_front(&ServerLink::CheckCaller, this));
     status = server.status();
     if (!server.ok()) return;
     kubelet_ = *std::move(server);
     status = ServeReports();
   });
   return status;
+}
+
+void ServerLink::CheckCaller(const streaming::KubeletCaller& caller,
+                             std::function<void(bool)> done) {
+  const auto is_own = [this, caller] {
+    const client::ServerList& servers = pool_.last_probe();
+    return !pool_.current().empty() &&
+           streaming::IsOwnCluster(caller, servers.origin, servers.sole_server);
+  };
+  if (is_own()) return done(true);
+  // The caller may have replaced this worker's server since the last probe.
+  pool_.Refresh([is_own, done = std::move(done)] { done(is_own()); });
 }
 
 // Without a certificate for its address, the port serves clients that do not verify it.

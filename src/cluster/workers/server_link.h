@@ -62,6 +62,7 @@ class ServerLink {
   void OnPoolChange();
   void OnRenewal(const absl::StatusOr<client::Enrollment>& enrollment);
   void Save();
+  void CheckCaller(const streaming::KubeletCaller& caller, std::function<void(bool)> done);
   absl::Status ServeReports();
   absl::StatusOr<std::string> Call(const char* method, const char* target, std::string json = "");
 

@@ -200,6 +200,7 @@ class JoinedWorker final : public ProcessBound, public Worker {
     node.reached_at = identity_.node_ip;
     node.labels = options_.labels;
     node.annotations[kKubeletAddressAnnotation] = kubelet;
+    node.annotations[kChecksOriginAnnotation] = "true";
     node.kubelet_port = [this](const auto& /*options*/) { return kubelet_socket_.port; };
     SKIFF_ASSIGN_OR_RETURN(
         node.network,

@@ -50,6 +50,10 @@ void WorkerRoutes::Handle(const ExchangePtr& exchange, Executor* loop) {
     const bool is_member = tls != nullptr && tls->peer_common_name() == kMemberKubeletName;
     const absl::Status known = is_member ? absl::OkStatus() : AuthenticateNode(*exchange).status();
     if (!known.ok()) return apiserver::http::SendError(*exchange, known);
+    if (!is_member && request.Flag("list")) {
+      return apiserver::http::SendError(
+          *exchange, absl::PermissionDeniedError("only a member may list a server's images"));
+    }
     return images_.Serve(exchange, loop);
   }
   options_.plane->server().Fresh(loop, [this, exchange, loop](absl::Status status) {
@@ -218,17 +222,18 @@ void WorkerRoutes::ListServers(const ExchangePtr& exchange, Executor* loop) {
       return http::IsLoopbackHost(client::HostOfAddress(entry.second));
     });
   }
-  options_.plane->store().Status([exchange = exchange, loop, published = std::move(published),
-                                  instance = instance_](const store::StoreStatus& status) mutable {
-    client::ServerList list{instance, {}};
-    for (const store::MemberStatus& member : status.members) {
-      const auto found = published.find(store::MemberName(member.note));
-      if (found != published.end()) list.addresses.push_back(found->second);
-    }
-    loop->Post([exchange = std::move(exchange), json = client::ToJson(list)] {
-      apiserver::http::SendJson(*exchange, 200, json);
-    });
-  });
+  options_.plane->store().Status(
+      [exchange = exchange, loop, published = std::move(published), instance = instance_,
+       origin = options_.origin](const store::StoreStatus& status) mutable {
+        client::ServerList list{instance, {}, origin, status.members.size() <= 1};
+        for (const store::MemberStatus& member : status.members) {
+          const auto found = published.find(store::MemberName(member.note));
+          if (found != published.end()) list.addresses.push_back(found->second);
+        }
+        loop->Post([exchange = std::move(exchange), json = client::ToJson(list)] {
+          apiserver::http::SendJson(*exchange, 200, json);
+        });
+      });
 }
 
 }  // namespace skiff::cluster

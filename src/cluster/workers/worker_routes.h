@@ -23,6 +23,7 @@ struct WorkerRoutesOptions {
   std::map<std::string, std::string> settings;  // Enrollment::settings.
   ControlPlane* plane = nullptr;
   const runtime::ImageStore* images = nullptr;
+  std::string origin;  // ServerList::origin.
 };
 
 class WorkerRoutes {
