@@ -12,8 +12,11 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "cli/api_client.h"
+#include "cli/backup_claim.h"
 #include "cli/running_cluster.h"
 #include "cluster/operations/backups/backup_restore.h"
+#include "cluster/operations/backups/backup_status.h"
+#include "cluster/operations/backups/claim_restore.h"
 
 namespace skiff::cli {
 namespace {
@@ -24,17 +27,26 @@ struct BackupFlags {
   std::string config;
   std::string from;
   std::string name;
+  std::string claim;
+  std::string to;
+  std::string kubeconfig;
   backups::RestoreOptions restore;
 };
 
 struct OpenedBackups {
   std::unique_ptr<backups::BackupDestination> destination;
   std::vector<backups::StoredBackup> all;
+  std::string stale;  // Names a newer backup that is not in the destination.
 };
+
+void PrintBackupWarnings(const std::vector<std::string>& warnings) {
+  for (const std::string& warning : warnings) std::cerr << "Warning: " << warning << "\n";
+}
 
 absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
   backups::BackupConfig config;
   config.directory = flags.from;
+  std::string last_backup;
   if (flags.from.empty()) {
     std::string path = flags.config;
     if (path.empty()) {
@@ -42,18 +54,25 @@ absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
       const auto answer = dir.ok() ? ApiClient::OfMember(*dir).GetJson("/backups") : dir.status();
       SKIFF_RETURN_IF_ERROR(Annotate(answer.status(), "give --backup-config or --from"));
       path = answer->TextOf("config");
+      last_backup = answer->TextOf("lastBackup");
+      if (const std::string& failure = answer->TextOf("lastFailure"); !failure.empty()) {
+        PrintBackupWarnings({"the cluster's last backup failed: " + failure});
+      }
     }
     SKIFF_ASSIGN_OR_RETURN(config, backups::ReadBackupConfig(path));
   } else if (std::error_code error; !std::filesystem::is_directory(flags.from, error)) {
     return absl::NotFoundError("--from: " + flags.from + " is not a directory");
   }
-  OpenedBackups out{backups::OpenBackupDestination(config, nullptr), {}};
+  OpenedBackups out{backups::OpenBackupDestination(config, nullptr), {}, ""};
   SKIFF_ASSIGN_OR_RETURN(out.all, backups::ListBackups(out.destination.get()));
+  for (const std::string& name : last_backup.empty() ? backups::ReadNewerBackups(config.directory)
+                                                     : std::vector{last_backup}) {
+    const std::string absent = backups::DescribeAbsentBackup(out.all, name);
+    if (absent.empty()) continue;
+    PrintBackupWarnings({"the newest " + absent});
+    out.stale = name;
+  }
   return out;
-}
-
-void PrintBackupWarnings(const std::vector<std::string>& warnings) {
-  for (const std::string& warning : warnings) std::cerr << "Warning: " << warning << "\n";
 }
 
 // A trial restore, or a machine that started empty after a loss, makes backups too, so the newest
@@ -61,14 +80,14 @@ void PrintBackupWarnings(const std::vector<std::string>& warnings) {
 absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::StoredBackup>& all,
                                                    const std::string& name) {
   const auto chosen = std::find_if(all.rbegin(), all.rend(), [&](const auto& one) {
-    return name.empty() ? one.state == "complete" : one.name == name;
+    return name.empty() ? one.succeeded() : one.name == name;
   });
   if (chosen == all.rend()) {
     return absl::NotFoundError(absl::StrCat("the destination has no ",
                                             name.empty() ? "complete backup" : "backup " + name,
                                             "; see `skiff backup list`"));
   }
-  if (chosen->state != "complete" && chosen->state != "partial") {
+  if (!chosen->succeeded() && chosen->state != "partial") {
     return absl::DataLossError(absl::StrCat("backup ", name, " is ", chosen->state,
                                             chosen->damage.empty() ? "" : ": ", chosen->damage));
   }
@@ -77,7 +96,7 @@ absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::St
   for (const backups::StoredBackup& other : all) {
     if (other.state == "unfinished") continue;
     std::string& shown = newest[other.id.cluster + other.id.origin];
-    if (shown.empty() || other.state == "complete") shown = other.name;
+    if (shown.empty() || other.succeeded()) shown = other.name;
     if (other.name > chosen->name) {
       PrintBackupWarnings({"the newer backup " + other.name + " is " + other.state});
     }
@@ -106,7 +125,7 @@ absl::Status BackupCreate(const BackupFlags& flags) {
         absl::StrCat("backup ", made.name, " is partial: ", absl::StrJoin(made.errors, "; ")));
   }
   std::cout << "created backup " << made.name << " (claims: " << made.CopiedVolumes() << ", "
-            << BackupSize(made) << ")\n";
+            << BackupSize(made) << (made.missing.empty() ? ")\n" : "), which is incomplete\n");
   return absl::OkStatus();
 }
 
@@ -132,7 +151,18 @@ absl::Status BackupVerify(const BackupFlags& flags) {
   SKIFF_RETURN_IF_ERROR(backups::VerifyBackup(opened.destination.get(), backup.manifest));
   PrintBackupWarnings(backup.manifest.errors);
   PrintBackupWarnings(backup.manifest.warnings);
-  std::cout << "backup " << backup.name << " is " << backup.state << " and undamaged\n";
+  if (flags.name.empty() && !opened.stale.empty()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "backup ", backup.name, " is undamaged but stale: the newest is ", opened.stale));
+  }
+  if (!backup.manifest.missing_images.empty()) {
+    std::cerr << "after a restore, these images must be pulled or loaded again: "
+              << absl::StrJoin(backup.manifest.missing_images, ", ") << "\n";
+  }
+  std::cout << "backup " << backup.name << " is "
+            << (backup.state == "incomplete" ? "undamaged but incomplete"
+                                             : backup.state + " and undamaged")
+            << "\n";
   return absl::OkStatus();
 }
 
@@ -159,6 +189,36 @@ absl::Status BackupRestore(const BackupFlags& flags) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<backups::RestoredClaim> RestoreOneClaim(const BackupFlags& flags,
+                                                       backups::BackupDestination* destination,
+                                                       const backups::BackupManifest& manifest) {
+  auto source = backups::FindClaimInBackup(manifest, flags.claim);
+  if (absl::IsNotFound(source.status())) {
+    source = backups::FindClaimInBackup(manifest, "default/" + flags.claim);
+  }
+  SKIFF_RETURN_IF_ERROR(source.status());
+  if (!flags.to.empty()) return backups::ExtractClaim(destination, manifest, *source, flags.to);
+  SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindRunningDataDir(flags.restore.data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const auto target, FindClaimTarget(*source, dir, flags.kubeconfig));
+  return backups::RestoreClaim(destination, manifest, *source, target, dir);
+}
+
+absl::Status BackupRestoreClaim(const BackupFlags& flags) {
+  SKIFF_ASSIGN_OR_RETURN(const OpenedBackups opened, OpenBackups(flags));
+  SKIFF_ASSIGN_OR_RETURN(const auto backup, ChooseBackup(opened.all, flags.name));
+  const auto restored = RestoreOneClaim(flags, opened.destination.get(), backup.manifest);
+  SKIFF_RETURN_IF_ERROR(Annotate(restored.status(), "cannot restore claim " + flags.claim));
+  PrintBackupWarnings(backup.manifest.errors);
+  PrintBackupWarnings(restored->warnings);
+  std::cout << "restored claim " << flags.claim << " from backup " << backup.name << " into "
+            << restored->path << "\n";
+  if (!restored->old_files.empty()) {
+    std::cout << "delete its former files when you no longer need them: " << restored->old_files
+              << "\n";
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void AddBackupCommands(CLI::App& app, const std::function<void(const absl::Status&)>& done) {
@@ -172,8 +232,12 @@ void AddBackupCommands(CLI::App& app, const std::function<void(const absl::Statu
     CLI::Option* config = command->add_option("--backup-config", flags->config,
                                               "The file that names the destination");
     command->add_option("--from", flags->from, "A directory of backups")->excludes(config);
+    if (run == &BackupRestoreClaim) {
+      command->add_option("claim", flags->claim, "[NAMESPACE/]NAME, or its volume's name")
+          ->required();
+    }
     if (run != &BackupList) {
-      command->add_option("backup", flags->name, "Its name; default: the newest complete one");
+      command->add_option("backup", flags->name, "Its name; default: the newest successful one");
     }
     return command;
   };
@@ -191,6 +255,11 @@ void AddBackupCommands(CLI::App& app, const std::function<void(const absl::Statu
                                             "The member to become; default: the backup's");
   restore->add_option("--node", flags->restore.node, "Restore only the claims of this node")
       ->excludes(member);
+  CLI::App* claim = add("restore-claim", "Restore the files of one claim", BackupRestoreClaim);
+  claim->add_option("--data-dir", dir, "Of the claim's node; default: the running server's");
+  claim->add_option("--kubeconfig", flags->kubeconfig,
+                    "The cluster, if it does not run in that directory");
+  claim->add_option("--to", flags->to, "Extract the files into this new directory instead");
 }
 
 }  // namespace skiff::cli

@@ -1,4 +1,4 @@
-// `skiff backup create`, `list`, `verify` and `restore`.
+// `skiff backup create`, `list`, `verify`, `restore` and `restore-claim`.
 #pragma once
 
 #include <functional>

@@ -91,7 +91,7 @@ absl::Status LocalCluster::Start() {
   if (manifests_) SKIFF_RETURN_IF_ERROR(manifests_->Start(absl::Seconds(ready.ok() ? 30 : 0)));
   if (backups_ != nullptr) {
     SKIFF_RETURN_IF_ERROR(backups_->Start({control_plane_.get(), AllNodes(), nodes_->images(),
-                                           front_.get(), &metrics_, keys_}));
+                                           front_.get(), &metrics_, keys_, authority_}));
   }
   if (options_.auto_advance) {
     auto_advance_ = std::make_shared<AutoAdvance>(AutoAdvance::Parts{

@@ -24,12 +24,6 @@ struct MountRecord {
   std::string data_dir;
 };
 
-std::filesystem::path ResolvedPath(const std::string& path) {
-  std::error_code error;
-  const auto out = std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
-  return out.has_filename() ? out : out.parent_path();
-}
-
 std::filesystem::path MountRecordsDir() {
   if (const char* state = std::getenv("XDG_STATE_HOME"); state != nullptr && *state == '/') {
     return absl::StrCat(state, "/skiff/mounts");
@@ -56,12 +50,6 @@ std::optional<MountRecord> ReadMountRecord(const std::string& path) {
   return MountRecord{lines.first, lines.second};
 }
 
-std::string MountPointAbove(const std::string& path) {
-  std::filesystem::path at = ResolvedPath(path);
-  while (at.has_relative_path() && !runtime::IsMountRoot(at)) at = at.parent_path();
-  return at;
-}
-
 // Removes the records of data directories that were deleted from a mounted file system.
 void PruneMountRecords() {
   std::error_code error;
@@ -75,6 +63,18 @@ void PruneMountRecords() {
 }
 
 }  // namespace
+
+std::filesystem::path ResolvedPath(const std::string& path) {
+  std::error_code error;
+  const auto out = std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  return out.has_filename() ? out : out.parent_path();
+}
+
+std::string MountPointAbove(const std::string& path) {
+  std::filesystem::path at = ResolvedPath(path);
+  while (at.has_relative_path() && !runtime::IsMountRoot(at)) at = at.parent_path();
+  return at;
+}
 
 void RecordDataDirMount(const std::string& data_dir, const Logger& logger) {
   const std::string mount_point = MountPointAbove(data_dir);

@@ -5,12 +5,18 @@
 // Threads: any; blocks on the disk.
 #pragma once
 
+#include <filesystem>
 #include <string>
 
 #include "absl/status/status.h"
 #include "base/log.h"
 
 namespace skiff::cluster {
+
+// Returns the absolute path without symbolic links or a final slash. It need not exist.
+std::filesystem::path ResolvedPath(const std::string& path);
+// Returns the nearest mount point at or above `path`.
+std::string MountPointAbove(const std::string& path);
 
 // Records the mount point above `data_dir`, unless the record would be on the same file system.
 void RecordDataDirMount(const std::string& data_dir, const Logger& logger);

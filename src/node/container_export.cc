@@ -11,12 +11,15 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "api/json_value.h"
 #include "api/local_path.h"
 #include "base/image_reference.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "node/sized_volume.h"
+#include "runtime/image/manifest.h"
 #include "runtime/image/tree_packer.h"
 
 namespace skiff::node {
@@ -151,8 +154,26 @@ absl::Status SendVolume(const ContainerExport& request, ExportChannel* channel) 
   return SendTree(dir, {.source = runtime::PackOptions::Source::kVolume}, request, channel);
 }
 
+absl::Status SendLoadedImages(const ContainerExport& request, ExportChannel* channel) {
+  const runtime::ImageStore* const store = request.images;
+  if (request.layer.empty()) {
+    const auto list = store == nullptr ? std::string("[]") : DescribeLoadedImages(*store);
+    if (list.ok()) channel->Send(*list);
+    return list.status();
+  }
+  if (store != nullptr && IsSha256Digest(request.layer)) {
+    SKIFF_RETURN_IF_ERROR(SendTree(store->LayerPath(request.layer), {}, request, channel));
+    // The packer skips files that vanish.
+    if (store->HasLayer(request.layer)) return absl::OkStatus();
+  }
+  return absl::NotFoundError("the node has no image layer " + request.layer);
+}
+
 absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) {
-  if (!request.local_path_dir.empty()) return SendVolume(request, channel);
+  if (!request.local_path_dir.empty()) {
+    return request.container == kExportImages ? SendLoadedImages(request, channel)
+                                              : SendVolume(request, channel);
+  }
   const auto find = [&] { return request.runtime->FilesOf(request.pod_uid, request.container); };
   SKIFF_ASSIGN_OR_RETURN(const runtime::ContainerChanges files, find());
   SKIFF_ASSIGN_OR_RETURN(const std::string config, request.images->ReadConfig(files.image_id));
@@ -172,6 +193,25 @@ absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) 
 }
 
 }  // namespace
+
+absl::StatusOr<std::string> DescribeLoadedImages(const runtime::ImageStore& store) {
+  using api::JsonValue;
+  JsonValue list = JsonValue::Array();
+  for (const runtime::Image& image : store.List()) {
+    if (image.pulled) continue;
+    SKIFF_ASSIGN_OR_RETURN(const std::string config, store.ReadConfig(image.id));
+    SKIFF_ASSIGN_OR_RETURN(const runtime::ImageLayers layers,
+                           runtime::ParseImageLayers(config, image.layer_dirs.size()));
+    const std::string& name = image.references.empty() ? image.id : image.references.front();
+    JsonValue& entry = list.items().emplace_back(JsonValue::Object());
+    entry.Member("config") = JsonValue::String(config);
+    entry.Member("layers") = JsonValue::String(absl::StrJoin(layers.diff_ids, " "));
+    entry.Member("names") = JsonValue::String(absl::StrJoin(image.references, " "));
+    entry.Member("aliases") = JsonValue::String(absl::StrJoin(image.digests, " "));
+    entry.Member("digest") = JsonValue::String(store.Find(name).value_or(image).repository_digest);
+  }
+  return list.ToString();
+}
 
 void RunContainerExport(const ContainerExport& request, ProcessSink sink, ProcessStarted started) {
   const auto channel = std::make_shared<ExportChannel>(request.reply_on, std::move(sink));

@@ -3,7 +3,8 @@
 //
 // A request without a pod asks for the files of a local-path volume, for a backup. Its `layer` is
 // the volume's handle, and its `container` is kExportVolume or kExportSizedVolume. The stream is a
-// tar, or empty if the volume has no directory.
+// tar, or empty if the volume has no directory. With the `container` kExportImages, the stream is
+// the result of DescribeLoadedImages, or the tar of the image layer that `layer` names.
 //
 // Threads: RunContainerExport blocks its own thread until the stream has ended, its reader has gone
 // or the node stops. The sink is called on `reply_on`.
@@ -21,6 +22,10 @@ namespace skiff::node {
 
 inline constexpr char kExportVolume[] = "volume";
 inline constexpr char kExportSizedVolume[] = "sized-volume";
+inline constexpr char kExportImages[] = "images";
+
+// Returns the images that were not pulled, as the JSON array of a backup's images.json.
+absl::StatusOr<std::string> DescribeLoadedImages(const runtime::ImageStore& store);
 
 struct ContainerExport {
   runtime::Runtime* runtime = nullptr;
@@ -30,7 +35,7 @@ struct ContainerExport {
   std::string layer;  // As in ExportContainer.
   const std::atomic<bool>* node_running = nullptr;
   Executor* reply_on = nullptr;
-  std::string local_path_dir = {};  // Set only for a volume.
+  std::string local_path_dir = {};  // Set only without a pod.
 };
 
 void RunContainerExport(const ContainerExport& request, ProcessSink sink, ProcessStarted started);

@@ -248,6 +248,9 @@ void Node::ExportContainer(const std::string& pod_namespace, const std::string& 
     if (*alive && running_ && pod_name.empty()) {
       ContainerExport volume{nullptr, nullptr, "", container, layer, &running_, reply_on};
       volume.local_path_dir = LocalPathDir(options_.state_dir);
+      if (!options_.image_pullers.empty()) {
+        volume.images = options_.image_pullers.begin()->second->store();
+      }
       return hooks_pool_.Run(
           [volume, sink = std::move(sink), started = std::move(started)]() mutable {
             RunContainerExport(volume, std::move(sink), std::move(started));

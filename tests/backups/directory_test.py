@@ -13,7 +13,7 @@ import subprocess
 import tarfile
 
 import support
-from backups.backup_case import CLAIMS, BackupCase, skiff
+from backups.backup_case import BackupCase, skiff
 from support import eventually, image, machines
 
 SECRETS = "/api/v1/namespaces/default/secrets"
@@ -228,19 +228,13 @@ class DirectoryTest(BackupCase):
         self.assertEqual((data / "rows").read_bytes(), rows)
         self.assertIn("already has data", self.restore("w", "--node", "w", code=1))
 
-    def simulated_claim(self, server):
-        server.api.call("POST", CLAIMS, {"metadata": {"name": "db"}, "spec": {
-            "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}})
-        server.api.call("POST", machines.PODS, image.pod(
-            "db", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "db"}}]))
-        return eventually(lambda: server.api.get(f"{CLAIMS}/db")["spec"].get("volumeName"))
-
     def test_bad_configuration_is_refused(self):
         (self.directory / "ca").touch()
         empty_ca = {"endpoint": "https://127.0.0.1:1", "bucket": "b",
                     "caFile": str(self.directory / "ca")}
         for fields, message in (({"keep": 0}, "keep must be"), ({"schedul": "x"}, "unknown field"),
                                 ({"schedule": "0 0 30 2 *"}, "never due"),
+                                ({"mountPoint": "/elsewhere"}, "mountPoint must"),
                                 ({"directory": "here"}, "absolute path"),
                                 ({"s3": empty_ca}, "s3.caFile must"),
                                 ({"s3": {"endpoint": "ftp://x"}}, "s3.endpoint")):

@@ -74,7 +74,7 @@ absl::StatusOr<std::string> AnswerBackups(Backups* backups, const Request& reque
         "this cluster has no destination for backups: start it with --backup-config");
   }
   if (request.method == "POST") return backups->Create();
-  return absl::StrCat("{\"config\":", api::JsonString(backups->config_path()), "}");
+  return backups->Describe();
 }
 
 }  // namespace

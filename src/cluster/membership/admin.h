@@ -7,7 +7,7 @@
 //   POST   /members/NAME/promote       {}
 //   POST   /members/NAME/lead          {}
 //   POST   /snapshot {"path"}          {"revision":…,"objects":…,"bytes":…}
-//   GET    /backups                    {"config":…}
+//   GET    /backups                    {"config":…,"lastBackup":…,"lastFailure":…}
 //   POST   /backups                    the new backup's manifest
 //
 // Errors are metav1.Status.

@@ -8,6 +8,7 @@
 #include "apiserver/http/answer.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
+#include "node/container_export.h"
 #include "runtime/image/layer_transfer.h"
 
 namespace skiff::cluster {
@@ -24,6 +25,7 @@ class ImageResponse : public std::enable_shared_from_this<ImageResponse> {
 
   void Begin(const runtime::ImageStore* store) {
     const http::Request& request = exchange_->request();
+    if (request.Flag("list")) return OnPool([store] { return node::DescribeLoadedImages(*store); });
     OnPool(
         [this, store, reference = std::string(request.Query("reference")),
          layer = std::string(request.Query("layer"))] { return Open(*store, reference, layer); });

@@ -12,12 +12,6 @@
 #include "runtime/image/layer.h"
 
 namespace skiff::runtime {
-namespace {
-
-// A tar that is cut between two entries looks whole, and a response that has begun cannot fail.
-constexpr absl::string_view kPackedLayerEnd = "end of the skiff layer\n";
-
-}  // namespace
 
 absl::StatusOr<std::string> LayerPacker::Next() {
   SKIFF_ASSIGN_OR_RETURN(std::string piece, packer_.Next());

@@ -15,6 +15,9 @@
 
 namespace skiff::runtime {
 
+// A tar that is cut between two entries looks whole, and a response that has begun cannot fail.
+inline constexpr absl::string_view kPackedLayerEnd = "end of the skiff layer\n";
+
 // Produces the tar of one of Image::layer_dirs piece by piece, followed by an end mark.
 class LayerPacker {
  public:

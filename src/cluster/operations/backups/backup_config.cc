@@ -80,7 +80,7 @@ absl::StatusOr<BackupConfig> ParseBackupConfig(const std::string& path) {
   SKIFF_ASSIGN_OR_RETURN(const api::JsonValue json, node::ReadConfigFile(path));
   const node::ConfigField root(&json, "");
   SKIFF_RETURN_IF_ERROR(
-      root.CheckKeys({"schedule", "timeZone", "keep", "images", "directory", "s3"}));
+      root.CheckKeys({"schedule", "timeZone", "keep", "images", "directory", "mountPoint", "s3"}));
   BackupConfig out;
   if (root.Member("timeZone").present()) {
     SKIFF_ASSIGN_OR_RETURN(const std::string zone, root.Member("timeZone").Text());
@@ -105,10 +105,21 @@ absl::StatusOr<BackupConfig> ParseBackupConfig(const std::string& path) {
   } else {
     SKIFF_ASSIGN_OR_RETURN(out.directory, root.Member("directory").Path());
   }
+  if (const node::ConfigField field = root.Member("mountPoint"); field.present()) {
+    SKIFF_ASSIGN_OR_RETURN(out.mount_point, field.Path());
+    if (out.directory.empty() || !IsAtOrBelow(out.directory, out.mount_point)) {
+      return field.Error("must be the path of directory or of one of its parents");
+    }
+  }
   return out;
 }
 
 }  // namespace
+
+bool IsAtOrBelow(const std::string& path, const std::string& directory) {
+  return directory.starts_with('/') &&
+         (path + "/").starts_with(absl::StrCat(absl::StripSuffix(directory, "/"), "/"));
+}
 
 absl::StatusOr<BackupConfig> ReadBackupConfig(const std::string& path) {
   absl::StatusOr<BackupConfig> config = ParseBackupConfig(path);

@@ -31,9 +31,13 @@ struct BackupConfig {
   absl::TimeZone zone = absl::UTCTimeZone();
   size_t keep = 0;
   bool images = true;
-  std::string directory;  // Empty if the destination is `s3`.
+  std::string directory;    // Empty if the destination is `s3`.
+  std::string mount_point;  // At or above `directory`; may be empty.
   S3Config s3;
 };
+
+// Compares two paths as text. False if `directory` is not absolute.
+bool IsAtOrBelow(const std::string& path, const std::string& directory);
 
 // Errors name the file and the field.
 absl::StatusOr<BackupConfig> ReadBackupConfig(const std::string& path);

@@ -17,10 +17,6 @@ namespace {
 constexpr char kBackupTimeFormat[] = "%Y%m%dT%H%M%E3SZ";
 constexpr size_t kBackupReadBytes = 8 << 20;
 
-bool IsBackupFileName(const std::string& name) {
-  return !name.empty() && name[0] != '.' && PercentEncode(name, "-.") == name;
-}
-
 api::JsonValue BackupTextList(const std::vector<std::string>& texts) {
   api::JsonValue out = api::JsonValue::Array();
   for (const std::string& text : texts) out.items().push_back(api::JsonValue::String(text));
@@ -50,6 +46,10 @@ absl::StatusOr<BackupManifest> FetchManifest(BackupDestination* destination,
 }
 
 }  // namespace
+
+bool IsBackupFileName(const std::string& name) {
+  return !name.empty() && name[0] != '.' && PercentEncode(name, "-.") == name;
+}
 
 std::optional<BackupName> BackupName::Parse(const std::string& text) {
   std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits('-', 2));
@@ -94,6 +94,9 @@ std::string BackupManifest::Encode() const {
   out.Member("errors") = BackupTextList(errors);
   out.Member("warnings") = BackupTextList(warnings);
   out.Member("missingImages") = BackupTextList(missing_images);
+  out.Member("missing") = JsonValue::Object();
+  for (const auto& [kind, count] : missing)
+    out.Member("missing").Member(kind) = JsonValue::Number(count);
   // Parsing once replaces bytes that are not UTF-8, so that the digest survives a round trip.
   out = JsonValue::Parse(out.ToString()).value_or(out);
   const std::string digest = runtime::DigestOf(out.ToString());
@@ -135,7 +138,28 @@ absl::StatusOr<BackupManifest> BackupManifest::Decode(absl::string_view text) {
   out.errors = BackupTexts(json.Member("errors"));
   out.warnings = BackupTexts(json.Member("warnings"));
   out.missing_images = BackupTexts(json.Member("missingImages"));
+  // An older release recorded only the warnings.
+  for (const std::string& warning : out.warnings) {
+    if (warning.ends_with("it is no local-path volume of a node")) ++out.missing["volume"];
+  }
+  for (const auto& [kind, count] : json.Member("missing").entries()) {
+    if (!absl::SimpleAtoi(count.text(), &out.missing[kind])) return damaged;
+  }
   return out;
+}
+
+void BackupManifest::AddOmission(const std::string& kind, std::string message) {
+  ++missing[kind];
+  warnings.push_back(std::move(message));
+}
+
+void BackupManifest::AddError(const std::string& kind, std::string message) {
+  ++missing[kind];
+  errors.push_back(std::move(message));
+}
+
+std::string BackupManifest::State() const {
+  return !errors.empty() ? "partial" : missing.empty() ? "complete" : "incomplete";
 }
 
 int64_t BackupManifest::Bytes() const {
@@ -168,9 +192,7 @@ absl::StatusOr<std::vector<StoredBackup>> ListBackups(BackupDestination* destina
     for (const auto& [file, facts] : backup.manifest.files) {
       if (!files.contains(file)) backup.damage = file + " is missing";
     }
-    backup.state = !backup.damage.empty()           ? "damaged"
-                   : backup.manifest.errors.empty() ? "complete"
-                                                    : "partial";
+    backup.state = backup.damage.empty() ? backup.manifest.State() : "damaged";
   }
   return out;
 }
@@ -195,6 +217,14 @@ runtime::ByteSource ReadBackupFile(BackupDestination* destination, const BackupM
         }
         return absl::string_view(piece);
       };
+}
+
+absl::StatusOr<std::string> ReadWholeSource(const runtime::ByteSource& source) {
+  for (std::string out;;) {
+    SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, source());
+    if (piece.empty()) return out;
+    absl::StrAppend(&out, piece);
+  }
 }
 
 }  // namespace skiff::cluster

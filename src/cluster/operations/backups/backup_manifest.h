@@ -23,6 +23,9 @@ namespace skiff::cluster {
 
 inline constexpr char kBackupManifestFile[] = "backup.json";
 
+// Returns whether `name` is safe as one component of a path.
+bool IsBackupFileName(const std::string& name);
+
 // "TIME-CLUSTER.ORIGIN[-MEMBER]", which sorts by time.
 struct BackupName {
   absl::Time time;
@@ -53,9 +56,17 @@ struct BackupManifest {
   std::string name;
   std::map<std::string, File> files;
   std::vector<BackupVolume> volumes;
-  std::vector<std::string> errors;    // Each makes the backup partial.
-  std::vector<std::string> warnings;  // What it leaves out by design.
-  std::vector<std::string> missing_images;
+  std::vector<std::string> errors;  // Each makes the backup partial.
+  std::vector<std::string> warnings;
+  std::vector<std::string> missing_images;  // Workloads use them; most come from a registry.
+  // How many errors and warnings name something that it lacks, by "volume", "image" or "hook".
+  std::map<std::string, int> missing;
+
+  // An omission makes the backup incomplete, and an error makes it partial.
+  void AddOmission(const std::string& kind, std::string message);
+  void AddError(const std::string& kind, std::string message);
+  // Returns "complete", "incomplete" or "partial".
+  std::string State() const;
 
   // kDataLoss: the text is damaged. kFailedPrecondition: it has a newer format.
   static absl::StatusOr<BackupManifest> Decode(absl::string_view text);
@@ -67,9 +78,11 @@ struct BackupManifest {
 struct StoredBackup {
   BackupName id;
   std::string name;
-  std::string state;  // "complete", "partial", "unfinished" or "damaged".
+  std::string state;  // That of the manifest, "unfinished" or "damaged".
   std::string damage;
-  BackupManifest manifest;  // Of a complete or partial one.
+  BackupManifest manifest;  // Empty if it is unfinished.
+
+  bool succeeded() const { return state == "complete" || state == "incomplete"; }
 };
 
 // Returns the backups, the oldest first.
@@ -79,5 +92,7 @@ absl::StatusOr<std::vector<StoredBackup>> ListBackups(BackupDestination* destina
 // file that differs from the manifest. The arguments outlive it.
 runtime::ByteSource ReadBackupFile(BackupDestination* destination, const BackupManifest& manifest,
                                    const std::string& file);
+
+absl::StatusOr<std::string> ReadWholeSource(const runtime::ByteSource& source);
 
 }  // namespace skiff::cluster

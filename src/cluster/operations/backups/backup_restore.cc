@@ -20,7 +20,6 @@
 #include "cluster/recovery/stopped_data_dir.h"
 #include "cluster/recovery/unfinished_restore.h"
 #include "cluster/serving/secret_file.h"
-#include "node/sized_volume.h"
 #include "node/storage_volumes.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
@@ -80,15 +79,6 @@ class BackupRestore {
   }
   runtime::ByteSource Open(const std::string& file) const {
     return ReadBackupFile(destination_, manifest_, file);
-  }
-
-  absl::StatusOr<std::string> ReadWhole(const std::string& file) const {
-    std::string out;
-    for (const runtime::ByteSource source = Open(file);;) {
-      SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, source());
-      if (piece.empty()) return out;
-      absl::StrAppend(&out, piece);
-    }
   }
 
   // A server's nodes are named after it, and volumes belong to nodes by name.
@@ -163,7 +153,7 @@ class BackupRestore {
 
   absl::Status ReadAuthority() {
     SKIFF_ASSIGN_OR_RETURN(const auto keys, store::SecretKeys::Load(options_.encryption_key_file));
-    SKIFF_ASSIGN_OR_RETURN(const std::string stored, ReadWhole("authority"));
+    SKIFF_ASSIGN_OR_RETURN(const std::string stored, ReadWholeSource(Open("authority")));
     const absl::StatusOr<std::string> plain = keys.Decrypt("backup authority", stored);
     SKIFF_RETURN_IF_ERROR(Annotate(plain.status(), "give the cluster's --encryption-key-file"));
     SKIFF_ASSIGN_OR_RETURN(api::JsonValue json, api::JsonValue::Parse(*plain));
@@ -190,47 +180,19 @@ class BackupRestore {
 
   absl::Status StageVolume(const BackupVolume& volume) {
     const std::string dir = staging_ + "/" + volume.handle;
-    const auto create = [&dir] {
-      const bool made = mkdir(dir.c_str(), 0777) == 0 && chmod(dir.c_str(), 0777) == 0;
-      return made ? absl::OkStatus() : ErrnoStatus(errno, dir);
-    };
-    SKIFF_RETURN_IF_ERROR(create());
     if (volume.state == "empty") {
       result_.warnings.push_back("claim " + volume.claim + " was excluded or unused, and is empty");
-      return absl::OkStatus();
+      return CreateEmptyVolume(dir);
     }
     std::vector<std::string> warnings;
-    const int64_t size = volume.enforced_bytes;
-    absl::Status status = Unpack(volume, dir, size, &warnings);
-    // A new file system can have more metadata than one that grew to the same size.
-    if (size > 0 && absl::IsResourceExhausted(status)) {
-      SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(dir));
-      SKIFF_RETURN_IF_ERROR(create());
-      warnings.emplace_back("it was full, so its file system is now larger than its size");
-      status = Unpack(volume, dir, size + size / 4 + (8 << 20), &warnings);
-    }
+    absl::Status status =
+        CreateRestoredVolume([&] { return Open(volume.file()); }, dir, volume.enforced_bytes,
+                             unfinished_.mount_point(), &warnings);
     for (const std::string& warning : warnings) {
       result_.warnings.push_back("claim " + volume.claim + ": " + warning);
     }
     ++result_.volumes;
     return status;
-  }
-
-  absl::Status Unpack(const BackupVolume& volume, const std::string& dir, int64_t enforced_bytes,
-                      std::vector<std::string>* warnings) const {
-    if (enforced_bytes <= 0) return UnpackVolume(Open(volume.file()), dir, warnings);
-    const std::string mount_point = unfinished_.mount_point();
-    const auto data = node::MountSizedVolume(dir, enforced_bytes, mount_point);
-    absl::Status status =
-        data.ok() ? UnpackVolume(Open(volume.file()), *data, warnings) : data.status();
-    if (status.ok()) status = SyncFileSystem(mount_point);
-    unfinished_.Unmount();
-    return status;
-  }
-
-  static absl::Status SyncFileSystem(const std::string& dir) {
-    const UniqueFd fd(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    return fd.valid() && syncfs(fd.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, dir);
   }
 
   absl::Status StageLayer(const std::string& diff_id, const runtime::Staging& staging) const {
@@ -247,7 +209,7 @@ class BackupRestore {
   }
 
   absl::Status LoadImages() {
-    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadWhole("images.json"));
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadWholeSource(Open("images.json")));
     SKIFF_ASSIGN_OR_RETURN(const api::JsonValue list, api::JsonValue::Parse(text));
     if (list.items().empty()) return absl::OkStatus();
     SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImages(std::filesystem::absolute(dir_).string()));
@@ -281,7 +243,7 @@ class BackupRestore {
     }
     for (const BackupVolume& volume : volumes_) created.push_back(PlaceOf(volume));
     SKIFF_RETURN_IF_ERROR(unfinished_.WillCreate(created));
-    SKIFF_RETURN_IF_ERROR(SyncFileSystem(dir_));
+    SKIFF_RETURN_IF_ERROR(SyncFileSystemOf(dir_));
     for (const BackupVolume& volume : volumes_) {
       const std::string from = staging_ + "/" + volume.handle;
       const std::string to = dir_ + "/" + PlaceOf(volume);
@@ -291,7 +253,7 @@ class BackupRestore {
         return rename(from.c_str(), to.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, to);
       }));
     }
-    SKIFF_RETURN_IF_ERROR(SyncFileSystem(dir_));
+    SKIFF_RETURN_IF_ERROR(SyncFileSystemOf(dir_));
     if (!whole()) return absl::OkStatus();
     SKIFF_RETURN_IF_ERROR(PublishAuthority());
     std::optional<MemberOptions> member;

@@ -15,10 +15,11 @@ struct BackupJob {
   const BackupSources& sources;
   const store::Snapshot& state;
   BackupDestination* destination;
-  const http::Cancellation* cancellation;
+  http::Cancellation* cancellation;
   std::string home;
-  std::string name;
+  BackupName id;
   bool images;
+  std::string warning;  // For the manifest; may be empty.
 };
 
 // A volume that cannot be read, or a failed hook, is an entry of the manifest's `errors`. After an

@@ -13,7 +13,9 @@
 #include "cluster/membership/member_identity.h"
 #include "cluster/objects/await.h"
 #include "cluster/operations/backups/backup_hooks.h"
+#include "cluster/operations/backups/backup_status.h"
 #include "cluster/operations/backups/backup_writer.h"
+#include "cluster/operations/backups/destination_mount.h"
 #include "cluster/recovery/stopped_data_dir.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/staging.h"
@@ -26,8 +28,30 @@ constexpr absl::Duration kBackupCatchUpDelay = absl::Minutes(1);
 // Another member may still be writing an unfinished backup that is younger.
 constexpr absl::Duration kAbandonedBackupAge = absl::Hours(48);
 
+constexpr absl::Duration kFirstBackupRetry = absl::Seconds(10);
+
+enum class BackupOutcome { kSucceeded, kNotBegun, kFailed, kPartial };
+
+// An attempt that has begun runs hooks and copies data, and a partial one also takes space, so
+// those are repeated less often. `failures` counts the earlier such outcomes since the scheduled
+// time.
+absl::Duration BackupRetryDelay(BackupOutcome outcome, int failures) {
+  const absl::Duration doubled = kFirstBackupRetry * (1 << std::min(failures, 16));
+  switch (outcome) {
+    case BackupOutcome::kNotBegun:
+      return std::min(doubled, absl::Minutes(5));
+    case BackupOutcome::kFailed:
+      return std::min(doubled, absl::Hours(1));
+    case BackupOutcome::kPartial:
+      return failures < 3 ? kFirstBackupRetry * (1 << (3 * failures)) : absl::InfiniteDuration();
+    default:
+      return absl::InfiniteDuration();
+  }
+}
+
 // Returns the backups that `made` supersedes. `own` is this origin's, the oldest first. A partial
-// backup never supersedes a complete one, nor one that has a volume which it lacks.
+// backup never supersedes a successful one, nor one that has a volume which it lacks. While images
+// are missing, the newest backup that had all of them stays.
 std::vector<std::string> SupersededBackups(const std::vector<StoredBackup>& own,
                                            const BackupManifest& made, size_t keep) {
   std::set<std::string> lacking;
@@ -38,12 +62,15 @@ std::vector<std::string> SupersededBackups(const std::vector<StoredBackup>& own,
   // The new backup counts first, even if the clock was set back.
   size_t newer_complete = complete ? 1 : 0;
   size_t newer = 1;
+  bool needs_images = made.missing.contains("image");
   std::vector<std::string> out;
   for (auto it = own.rbegin(); it != own.rend(); ++it) {
     if (it->name == made.name) continue;
-    if (it->state == "complete") {
+    if (it->succeeded()) {
       ++newer;
-      if (++newer_complete > keep && complete) out.push_back(it->name);
+      const bool needed =
+          !it->manifest.missing.contains("image") && std::exchange(needs_images, false);
+      if (++newer_complete > keep && complete && !needed) out.push_back(it->name);
     } else if (it->state == "partial" && ++newer > keep &&
                std::none_of(lacking.begin(), lacking.end(),
                             [&](const auto& file) { return it->manifest.files.contains(file); })) {
@@ -75,8 +102,10 @@ class ScheduledBackups final : public Backups {
     events_ = std::make_shared<client::EventRecorder>(&sources_.control_plane->server(),
                                                       sources_.loop, "skiff-backup", "backup");
     LastSuccess();
+    SetMetrics(Status());
     Count("success");
     Count("failure");
+    SetOpen(true);
     Executor::Task follow = [this] { FollowSchedule(); };
     return thread_->TryRun(&follow) ? absl::OkStatus()
                                     : absl::ResourceExhaustedError("cannot start a thread");
@@ -85,38 +114,95 @@ class ScheduledBackups final : public Backups {
   void Stop() override {
     stop_.Cancel();
     thread_.reset();
+    SetOpen(false);
     const MutexLock lock(&running_);
     if (events_ != nullptr) sources_.loop->Post([events = std::move(events_)] {});
   }
 
   absl::StatusOr<std::string> Create() override {
+    BackupOutcome outcome{};
+    return Attempt(&outcome);
+  }
+
+  std::string Describe() override {
+    BackupStatus status;
+    if (const MutexLock lock(&open_mutex_); open_) {
+      AwaitFreshState().IgnoreError();  // Without a quorum, this server's own state must do.
+      status = Status();
+    }
+    return absl::StrCat(
+        "{\"config\":", api::JsonString(path_),
+        ",\"lastBackup\":", api::JsonString(status.last_backup),
+        ",\"lastFailure\":", api::JsonString(status.failed() ? status.attempt_message : ""), "}");
+  }
+
+ private:
+  void SetOpen(bool open) {
+    const MutexLock lock(&open_mutex_);
+    open_ = open;
+  }
+
+  absl::StatusOr<std::string> Attempt(BackupOutcome* outcome) {
     const MutexLock lock(&running_);
+    *outcome = BackupOutcome::kNotBegun;
     if (events_ == nullptr || stop_.cancelled()) {
       return absl::UnavailableError("the cluster is starting or stopping");
     }
-    const absl::StatusOr<BackupManifest> made = WriteAndPrune();
-    const bool complete = made.ok() && made->errors.empty();
-    Count(complete ? "success" : "failure").Increment();
+    const absl::StatusOr<BackupManifest> made = WriteAndPrune(outcome);
+    BackupStatus status = Status();
+    status.RecordAttempt(made, clock_.Now());
+    Count(status.failed() ? "failure" : "success").Increment();
+    SetMetrics(status);
+    if (const absl::Status saved = status.Save(sources_); !saved.ok()) {
+      logger_.Warning("cannot record the backup's result in the cluster: %s", saved.message());
+    }
     if (!made.ok()) {
       Report("BackupFailed", absl::StrCat("the backup failed: ", made.status().message()));
       return Annotate(made.status(), "the backup failed");
     }
     if (!made->warnings.empty()) Report("BackupSkipped", absl::StrJoin(made->warnings, "; "));
-    if (complete) {
-      LastSuccess().Set(absl::ToDoubleSeconds(clock_.Now() - absl::UnixEpoch()));
-      Report("BackupCompleted", "created backup " + made->name, /*warning=*/false);
-    } else {
+    if (status.failed()) {
       Report("BackupFailed", "the backup is partial: " + absl::StrJoin(made->errors, "; "));
+    } else {
+      Report(
+          "BackupCompleted",
+          "created backup " + made->name + (made->missing.empty() ? "" : ", which is incomplete"),
+          /*warning=*/false);
     }
     return made->Encode();
   }
 
-  std::string config_path() const override { return path_; }
+  // A restored cluster has the status of its original, whose backups need not be here.
+  BackupStatus Status() const {
+    BackupStatus status = BackupStatus::Load(sources_);
+    const std::optional<BackupName> last = BackupName::Parse(status.last_backup);
+    return last && last->origin != origin_ ? BackupStatus() : status;
+  }
 
- private:
+  void SetMetrics(BackupStatus status) const {
+    for (const char* kind : {"volume", "image", "hook"}) {
+      sources_.metrics
+          ->Gauge("skiff_backup_missing_items", "What the cluster's last backup lacks.",
+                  {{"kind", kind}})
+          .Set(status.missing[kind]);
+    }
+    if (const auto last = BackupName::Parse(status.last_backup)) {
+      LastSuccess().Set(absl::ToDoubleSeconds(last->time - absl::UnixEpoch()));
+    }
+  }
+
+  absl::Status AwaitFreshState() const {
+    const auto start = [this](client::Callback<bool> done) {
+      sources_.control_plane->store().Barrier([done = std::move(done)](absl::Status fresh) mutable {
+        std::move(done)(fresh.ok() ? absl::StatusOr<bool>(true) : fresh);
+      });
+    };
+    return Await<bool>(nullptr, start).status();
+  }
+
   prometheus::Gauge& LastSuccess() const {
     return sources_.metrics->Gauge("skiff_backup_last_success_timestamp_seconds",
-                                   "When the last complete backup was made; 0 if none is known.");
+                                   "When the last successful backup began; 0 if none is known.");
   }
   prometheus::Counter& Count(const std::string& result) const {
     return sources_.metrics->Counter("skiff_backups_total", "Backups that this server attempted.",
@@ -191,7 +277,10 @@ class ScheduledBackups final : public Backups {
     return out;
   }
 
-  absl::StatusOr<BackupManifest> WriteAndPrune() {
+  absl::StatusOr<BackupManifest> WriteAndPrune(BackupOutcome* outcome) {
+    SKIFF_RETURN_IF_ERROR(mount_.Check());
+    SKIFF_RETURN_IF_ERROR(AwaitFreshState());
+    const std::string previous = Status().last_backup;
     const auto destination = OpenBackupDestination(config_, &stop_);
     SKIFF_ASSIGN_OR_RETURN(const ClusterBackups stored, List(destination.get()));
     const auto remove = [&](const std::string& name) {
@@ -205,20 +294,21 @@ class ScheduledBackups final : public Backups {
         remove(old.name);
       }
     }
-    store::Store& store = sources_.control_plane->store();
-    SKIFF_RETURN_IF_ERROR(Await<bool>(nullptr, [&](client::Callback<bool> done) {
-                            store.Barrier([done = std::move(done)](absl::Status fresh) mutable {
-                              std::move(done)(fresh.ok() ? absl::StatusOr<bool>(true) : fresh);
-                            });
-                          }).status());
     const BackupName id{clock_.Now(), ClusterId(), origin_, member_};
     if (id.cluster.empty()) return absl::UnavailableError("namespace kube-system does not exist");
-    const std::shared_ptr<const store::Snapshot> state = store.snapshot();
+    const auto state = sources_.control_plane->store().snapshot();
+    *outcome = BackupOutcome::kFailed;
     absl::StatusOr<BackupManifest> made = WriteBackup(
-        {sources_, *state, destination.get(), &stop_, home_, id.Format(), config_.images});
+        {sources_, *state, destination.get(), &stop_, home_, id, config_.images, mount_.Warning()});
+    // The disk may have been unmounted between two files.
+    if (const absl::Status mounted = mount_.Check(); !mounted.ok()) made = mounted;
     if (!made.ok()) {
       destination->Remove(id.Format()).IgnoreError();  // The next backup tries again.
       return made;
+    }
+    *outcome = made->errors.empty() ? BackupOutcome::kSucceeded : BackupOutcome::kPartial;
+    if (const std::string absent = DescribeAbsentBackup(stored.own, previous); !absent.empty()) {
+      made->warnings.push_back("the previous " + absent);
     }
     for (const auto& name : SupersededBackups(stored.own, *made, config_.keep)) remove(name);
     if (const auto& others = stored.of_other_origins; !others.empty()) {
@@ -242,29 +332,48 @@ class ScheduledBackups final : public Backups {
     }
   }
 
-  // Returns the time of the last complete backup, or else of the cluster's creation. Those of other
-  // origins count only until this one has a complete backup.
+  // Applies a status that another server may have written.
+  void FollowStatus() {
+    const MutexLock lock(&running_);
+    const BackupStatus status = Status();
+    if (std::exchange(followed_, status) == status) return;
+    SetMetrics(status);
+    const std::optional<BackupName> last = BackupName::Parse(status.last_backup);
+    if (!last || last->member == member_ || config_.directory.empty()) return;
+    const auto stored = List(OpenBackupDestination(config_, &stop_).get());
+    const std::string absent =
+        stored.ok() ? DescribeAbsentBackup(stored->own, status.last_backup) : "";
+    if (absent.empty()) return;
+    Report("BackupsScattered", absl::StrCat("on server ", member_, ", ", absent));
+    if (stored->own.empty()) return;
+    if (const absl::Status saved = RecordNewerBackup(config_.directory, *last); !saved.ok()) {
+      logger_.Warning("cannot mark the backups here as stale: %s", saved.message());
+    }
+  }
+
+  // Returns the time of the last successful backup, or else of the cluster's creation. Those of
+  // other origins count only until this one has a successful backup.
   absl::Time ReadLastBackup() {
     const absl::Time now = clock_.Now();
-    const auto stored = List(OpenBackupDestination(config_, &stop_).get());
-    if (!stored.ok()) {
-      if (!stop_.cancelled()) logger_.Warning("cannot list backups: %s", stored.status().message());
-      return now;
-    }
-    const StoredBackup* last = nullptr;
-    for (const auto* list : {&stored->of_other_origins, &stored->own}) {
-      for (const StoredBackup& one : *list) {
-        if (one.state == "complete") last = &one;
+    std::optional<BackupName> last;
+    if (const auto stored = List(OpenBackupDestination(config_, &stop_).get()); stored.ok()) {
+      for (const auto* list : {&stored->of_other_origins, &stored->own}) {
+        for (const StoredBackup& one : *list) {
+          if (one.succeeded()) last = one.id;
+        }
       }
+    } else {
+      if (!stop_.cancelled()) logger_.Warning("cannot list backups: %s", stored.status().message());
+      last = BackupName::Parse(Status().last_backup);
     }
-    if (last == nullptr) {
+    if (!last) {
       const api::ObjectPtr system = SystemNamespace();
       if (system == nullptr) return now;
       return absl::FromUnixSeconds(system->meta().creation_timestamp().seconds());
     }
-    const double seconds = absl::ToDoubleSeconds(last->id.time - absl::UnixEpoch());
+    const double seconds = absl::ToDoubleSeconds(last->time - absl::UnixEpoch());
     LastSuccess().Set(std::max(seconds, LastSuccess().Value()));
-    return std::min(last->id.time, now);
+    return std::min(last->time, now);
   }
 
   absl::Time NextAfter(absl::Time time) const {
@@ -272,8 +381,15 @@ class ScheduledBackups final : public Backups {
   }
 
   void FollowSchedule() {
+    {
+      const MutexLock lock(&running_);
+      if (const absl::Status mounted = mount_.Check(); !mounted.ok())
+        logger_.Warning("%s", mounted.message());
+    }
     bool led = false;
     absl::Time due;
+    absl::Duration retry_at;
+    std::map<BackupOutcome, int> failures;
     // The nodes adopt their pods first.
     absl::Duration hooks_at = clock_.Monotonic() + absl::Seconds(3);
     while (stop_.Sleep(absl::Milliseconds(500))) {
@@ -281,14 +397,24 @@ class ScheduledBackups final : public Backups {
         RunDueHooks();
         hooks_at = clock_.Monotonic() + absl::Seconds(15);
       }
+      FollowStatus();
       const bool elected = !std::exchange(led, sources_.control_plane->leads());
       if (!led) continue;
-      if (elected) due = std::max(NextAfter(ReadLastBackup()), clock_.Now() + kBackupCatchUpDelay);
+      if (elected) {
+        const absl::Duration delay = Status().failed() ? kFirstBackupRetry : kBackupCatchUpDelay;
+        // Listing can take long, and a scheduled time may pass meanwhile.
+        const absl::Time next = NextAfter(clock_.Now());
+        due = std::min(next, std::max(NextAfter(ReadLastBackup()), clock_.Now() + delay));
+        retry_at = absl::InfiniteDuration();
+      }
       const absl::Time now = clock_.Now();
       due = std::min(due, NextAfter(now));  // The clock may have been set back.
-      if (now < due) continue;
-      Create().IgnoreError();  // It has been reported.
-      due = NextAfter(clock_.Now());
+      if (now < due && clock_.Monotonic() < retry_at) continue;
+      if (now >= due) failures.clear();
+      BackupOutcome outcome{};
+      Attempt(&outcome).IgnoreError();  // It has been reported.
+      retry_at = clock_.Monotonic() + BackupRetryDelay(outcome, failures[outcome]++);
+      if (clock_.Now() >= due) due = NextAfter(clock_.Now());
     }
   }
 
@@ -301,6 +427,10 @@ class ScheduledBackups final : public Backups {
   const SystemClock clock_{};
   http::Cancellation stop_;
   Mutex running_;  // Held during a backup.
+  DestinationMount mount_{config_, home_};
+  BackupStatus followed_;
+  Mutex open_mutex_;
+  bool open_ ABSL_GUARDED_BY(open_mutex_) = false;  // Between Start and Stop.
   BackupSources sources_;
   std::string origin_;
   std::shared_ptr<client::EventRecorder> events_;  // Used and destroyed on the loop.

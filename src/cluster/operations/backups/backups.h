@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/certificate.h"
 #include "base/executor.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -27,6 +28,7 @@ struct BackupSources {
   Executor* loop = nullptr;
   Metrics* metrics = nullptr;
   store::SecretKeys keys;
+  TlsIdentity api_authority;
 };
 
 class Backups {
@@ -41,7 +43,9 @@ class Backups {
   virtual void Stop() = 0;
   // Makes a backup now, and returns its manifest. A partial backup is not an error here.
   virtual absl::StatusOr<std::string> Create() = 0;
-  virtual std::string config_path() const = 0;
+  // Returns JSON with the configuration's path, the name of the cluster's last successful backup,
+  // and the error of a later attempt. Does not wait for a running backup.
+  virtual std::string Describe() = 0;
 };
 
 }  // namespace skiff::cluster

@@ -4,6 +4,7 @@
 #include <archive_entry.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/xattr.h>
@@ -17,6 +18,8 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
+#include "node/sized_volume.h"
+#include "runtime/file_tree.h"
 #include "runtime/image/tar_reader.h"
 #include "runtime/rootless/id_mapping.h"
 
@@ -145,6 +148,37 @@ absl::Status UnpackVolume(const runtime::ByteSource& tar, const std::string& dir
     warnings->push_back("this user or file system cannot restore its " + what);
   }
   return absl::OkStatus();
+}
+
+absl::Status CreateEmptyVolume(const std::string& dir) {
+  const bool made = mkdir(dir.c_str(), 0777) == 0 && chmod(dir.c_str(), 0777) == 0;
+  return made ? absl::OkStatus() : ErrnoStatus(errno, dir);
+}
+
+absl::Status CreateRestoredVolume(absl::FunctionRef<runtime::ByteSource()> open_tar,
+                                  const std::string& dir, int64_t enforced_bytes,
+                                  const std::string& mount_point,
+                                  std::vector<std::string>* warnings) {
+  const auto unpack = [&](int64_t bytes) -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(CreateEmptyVolume(dir));
+    if (bytes <= 0) return UnpackVolume(open_tar(), dir, warnings);
+    const auto data = node::MountSizedVolume(dir, bytes, mount_point);
+    absl::Status status = data.ok() ? UnpackVolume(open_tar(), *data, warnings) : data.status();
+    if (status.ok()) status = SyncFileSystemOf(mount_point);
+    umount2(mount_point.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
+    return status;
+  };
+  absl::Status status = unpack(enforced_bytes);
+  if (enforced_bytes <= 0 || !absl::IsResourceExhausted(status)) return status;
+  // A new file system can have more metadata than one that grew to the same size.
+  SKIFF_RETURN_IF_ERROR(runtime::RemoveTree(dir));
+  warnings->emplace_back("it was full, so its file system is now larger than its size");
+  return unpack(enforced_bytes + enforced_bytes / 4 + (8 << 20));
+}
+
+absl::Status SyncFileSystemOf(const std::string& dir) {
+  const UniqueFd fd(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return fd.valid() && syncfs(fd.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, dir);
 }
 
 }  // namespace skiff::cluster
