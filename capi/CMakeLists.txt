@@ -18,6 +18,13 @@ set_target_properties(libskiff PROPERTIES OUTPUT_NAME skiff VERSION ${PROJECT_VE
 # Every entry point of skiff.h and skiff::Cluster, and nothing else.
 target_link_options(libskiff PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map
   -Wl,--no-undefined)
+# dlclose must not unload the library: its threads may be running, and Protobuf keeps pointers into
+# it. Its static objects are not destroyed at exit either (src/base/exit_pause.cc).
+target_link_options(libskiff PRIVATE -Wl,-z,nodelete)
+foreach(function __cxa_atexit __cxa_thread_atexit)
+  target_link_options(libskiff PRIVATE -Wl,--wrap=${function})
+  list(APPEND renames --redefine-sym=${function}=__wrap_${function})
+endforeach()
 set_target_properties(libskiff PROPERTIES LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 target_link_libraries(libskiff PRIVATE -Wl,--whole-archive skiff_capi skiff_cluster
   -Wl,--no-whole-archive)
@@ -31,6 +38,7 @@ file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/libskiff.mri CONTENT "${script}
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/libskiff.a
   COMMAND ${CMAKE_AR} -M < ${CMAKE_CURRENT_BINARY_DIR}/libskiff.mri
+  COMMAND ${CMAKE_OBJCOPY} ${renames} ${CMAKE_BINARY_DIR}/libskiff.a
   DEPENDS ${rooms} ${CMAKE_CURRENT_BINARY_DIR}/libskiff.mri
   COMMENT "Gathering every room in libskiff.a")
 add_custom_target(libskiff_static ALL DEPENDS ${CMAKE_BINARY_DIR}/libskiff.a)

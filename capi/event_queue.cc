@@ -5,11 +5,13 @@
 
 #include <cerrno>
 
+#include "base/host_call.h"
 #include "base/status.h"
 
 namespace skiff::capi {
 
 absl::Status OpenEventFd(UniqueFd* fd) {
+  ReserveStandardDescriptors();
   fd->Reset(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   MarkForFork(fd->get(), OnFork::kReplace);
   return fd->valid() ? absl::OkStatus() : ErrnoStatus(errno, "eventfd");

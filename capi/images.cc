@@ -1,3 +1,4 @@
+#include "base/host_call.h"
 #include "base/status.h"
 #include "capi/internal.h"
 #include "cluster/workloads/image_definition.h"
@@ -53,8 +54,9 @@ skiff_code skiff_image_pack_input(const char* path, int is_rootfs, int fd, char*
                                   skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Pointer("path", path), Pointer("digest", digest)}));
-    SKIFF_ASSIGN_OR_RETURN(const std::string packed,
-                           skiff::cluster::PackBuildInput({path, is_rootfs != 0}, fd));
+    SKIFF_ASSIGN_OR_RETURN(const std::string packed, skiff::GuardHostCall([&] {
+                             return skiff::cluster::PackBuildInput({path, is_rootfs != 0}, fd);
+                           }));
     *digest = CopyOut(packed);
     return absl::OkStatus();
   });

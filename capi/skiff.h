@@ -41,10 +41,10 @@
  * skiff_string_free; calls that need an answer of the cluster are INVALID there, and closing it or
  * freeing its handles there is not defined. Those that extend the cluster say what they may do.
  *
- * The library never exits the process, installs no signal or exit handler, keeps no state outside
- * its handles, and writes nothing to standard streams unless skiff_options_set_verbosity asks.
- * Close clusters before the process exits: what its own threads still ask of them then has no
- * answer. A child of fork(2) has none of their descriptors. Its calls on inherited handles are
+ * The library never exits the process, installs no signal handler, and writes nothing to standard
+ * streams unless skiff_options_set_verbosity asks. It opens /dev/null on any of them that is
+ * closed. The process may exit with clusters open, and dlclose leaves the library loaded. A child
+ * of fork(2) has none of the clusters' descriptors. Its calls on inherited handles are
  * CONFLICT, and closing or freeing them does not affect the parent. It may open its own clusters.
  */
 #ifndef SKIFF_H

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/exit_pause.h"
+#include "base/host_call.h"
 #include "base/thread.h"
 
 namespace skiff {
@@ -34,7 +36,11 @@ bool ElasticPool::TryRun(Executor::Task* work) {
 
 void ElasticPool::StartThread() {
   Executor::Task loop = [this] {
-    while (Executor::Task work = Take()) std::move(work)();
+    while (Executor::Task work = Take()) {
+      const ActiveWork active;
+      ReserveStandardDescriptors();
+      std::move(work)();
+    }
   };
   auto thread = TryStartThread("skiff-elastic", &loop);
   if (thread.ok()) threads_.push_back(*std::move(thread));

@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
+#include "base/exit_pause.h"
 #include "base/mutex.h"
 #include "base/uv_executor.h"
 
@@ -160,6 +161,7 @@ absl::Status InheritedHandleError() {
 }
 
 ProcessBound::ProcessBound() {
+  PrepareOpensslForExit();
   [[maybe_unused]] static const int kInstalled =
       pthread_atfork(PauseLoopsForFork, ResumeLoopsAfterFork, DetachForkedChild);
 }

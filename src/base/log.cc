@@ -4,6 +4,8 @@
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include "base/host_call.h"
+
 namespace skiff {
 namespace {
 
@@ -18,6 +20,8 @@ class SpdlogSink final : public LogSink {
   }
 
   void Write(LogLevel level, absl::string_view part, absl::string_view message) override {
+    if (!logger_.should_log(Level(level))) return;
+    const WithoutWriteSignals guard;
     logger_.log(Level(level), "{}: {}", std::string(part), std::string(message));
   }
 

@@ -16,11 +16,29 @@
 #include "base/unique_fd.h"
 
 namespace skiff {
+namespace {
+
+// std::thread takes the process's default stack size, which follows `ulimit -s`. The default is
+// not lowered again, since that would race with the start of other threads.
+void RaiseDefaultStackSize() {
+  constexpr size_t kLeastStackBytes = 2 << 20;  // glibc's default when there is no limit.
+  pthread_attr_t attributes;
+  if (pthread_getattr_default_np(&attributes) != 0) return;
+  size_t size = 0;
+  if (pthread_attr_getstacksize(&attributes, &size) == 0 && size < kLeastStackBytes) {
+    pthread_attr_setstacksize(&attributes, kLeastStackBytes);
+    pthread_setattr_default_np(&attributes);
+  }
+  pthread_attr_destroy(&attributes);
+}
+
+}  // namespace
 
 absl::StatusOr<std::thread> TryStartThread(const std::string& name, Executor::Task* body) {
   // Shared, because std::thread destroys its function when it fails.
   const auto task = std::make_shared<Executor::Task>(std::move(*body));
   const WithoutSignals none;
+  RaiseDefaultStackSize();
   try {
     return std::thread([name = name.substr(0, 15), task] {
       pthread_setname_np(pthread_self(), name.c_str());

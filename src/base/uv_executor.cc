@@ -1,8 +1,12 @@
 #include "base/uv_executor.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 
+#include "base/exit_pause.h"
 #include "base/fork_safety.h"
+#include "base/host_call.h"
 #include "base/status.h"
 #include "base/thread.h"
 
@@ -27,6 +31,7 @@ std::thread SpawnWithoutSignals(const std::string& name, Executor::Task body) {
 
 UvExecutor::UvExecutor(std::string name) : name_(std::move(name)), rng_(Rng::FromSystem()) {
   WaitForResource([this] {
+    ReserveStandardDescriptors();
     const int error = InitLoopForFork(&loop_);
     return error == 0 ? absl::OkStatus() : ErrnoStatus(-error, "cannot start an event loop");
   });
@@ -34,18 +39,24 @@ UvExecutor::UvExecutor(std::string name) : name_(std::move(name)), rng_(Rng::Fro
   again_.data = this;
   timer_.data = this;
   SKIFF_CHECK(uv_async_init(&loop_, &wake_, [](uv_async_t* handle) {
+                PauseIfExiting();
+                ReserveStandardDescriptors();
                 static_cast<UvExecutor*>(handle->data)->Drain();
               }) == 0);
   SKIFF_CHECK(uv_idle_init(&loop_, &again_) == 0);
   SKIFF_CHECK(uv_timer_init(&loop_, &timer_) == 0);
   thread_ = SpawnWithoutSignals(name_, [this] { Run(); });
   AddLoopForFork(this);
+  AddLoopForExit(&wake_);
 }
 
 UvExecutor::~UvExecutor() { Stop(); }
 
 void UvExecutor::Run() {
+  const ActiveWork active;
   uv_run(&loop_, UV_RUN_DEFAULT);
+  // libuv opens "/dev/null" with the first stream, and aborts if it has to close 0, 1 or 2.
+  if (loop_.emfile_fd <= STDERR_FILENO) loop_.emfile_fd = -1;
   SKIFF_CHECK(uv_loop_close(&loop_) == 0);
 }
 
@@ -53,6 +64,7 @@ void UvExecutor::Stop() {
   if (!thread_.joinable()) return;
   SKIFF_CHECK(!InLoop());
   RemoveLoopForFork(this);
+  RemoveLoopForExit(&wake_);
   Task close_handles = [this] {
     stopping_ = true;
     // Users close their own handles before they stop the loop; what they left is closed here so
@@ -83,6 +95,7 @@ void UvExecutor::Stop() {
 }
 
 void UvExecutor::Post(Task task) {
+  ResumeForExitingThread();
   MutexLock lock(&mutex_);
   if (stopped_) return;
   tasks_.push_back(std::move(task));
@@ -111,6 +124,7 @@ void UvExecutor::Drain() {
   }
   do {
     for (Task& task : tasks) {
+      PauseIfExiting();
       std::move(task)();
       task = nullptr;
     }
@@ -191,6 +205,7 @@ void UvExecutor::ArmTimer() {
 }
 
 void UvExecutor::FireTimers() {
+  ReserveStandardDescriptors();
   if (clock_.Monotonic() >= next_clock_check_) {
     next_clock_check_ = clock_.Monotonic() + kClockStepCheckPeriod;
     ExpireTimersAfterClockStep();
@@ -229,6 +244,7 @@ ThreadPool::~ThreadPool() {
 }
 
 void ThreadPool::Run(Executor::Task work) {
+  ResumeForExitingThread();
   MutexLock lock(&mutex_);
   queue_.push_back(std::move(work));
   changed_.NotifyOne();
@@ -245,6 +261,8 @@ void ThreadPool::Loop() {
       work = std::move(queue_.front());
       queue_.erase(queue_.begin());
     }
+    const ActiveWork active;
+    ReserveStandardDescriptors();
     std::move(work)();
   }
 }

@@ -1,8 +1,10 @@
 // The command line: arguments and output, nothing else.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <csignal>
 #include <iostream>
 
+#include "base/host_call.h"
 #include "cli/arguments.h"
 #include "cli/backup.h"
 #include "cli/certificate.h"
@@ -620,6 +622,8 @@ int Parse(CLI::App& app, Arguments& args, std::vector<std::string> words) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  skiff::ReserveStandardDescriptors();
+  signal(SIGCHLD, SIG_DFL);  // A parent that ignores it would hide the exit codes of helpers.
   skiff::cli::ReleaseRelocationTables();
   if (const auto status = skiff::cli::RunEnvtestStandIn({argv, argv + argc})) return *status;
   CLI::App app{"Skiff: Kubernetes as a library, and this program around it.", "skiff"};

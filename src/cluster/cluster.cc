@@ -1,6 +1,7 @@
 #include "skiff/cluster.h"
 
 #include "base/notification.h"
+#include "base/paths.h"
 #include "base/status.h"
 #include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
@@ -19,6 +20,10 @@ absl::Status LocalCluster::Close(bool stop_pods) {
     return absl::FailedPreconditionError("a callback of the cluster must not close it");
   }
   if (!gate_->Shut()) return absl::OkStatus();
+  return GuardHostCall([&] { return CloseParts(stop_pods); });
+}
+
+absl::Status LocalCluster::CloseParts(bool stop_pods) {
   const absl::Status closed = Closed();
   // First, because the post-hooks of an interrupted backup need the nodes.
   if (backups_ != nullptr) backups_->Stop();
@@ -124,7 +129,7 @@ absl::StatusOr<std::string> LocalCluster::TestRequest(const std::string& method,
   if (InCallback() && (method != "GET" || !path.starts_with("/clients/"))) {
     return absl::InvalidArgumentError("a callback of the cluster may only GET a test client");
   }
-  return test_api_->Call(method, path, body);
+  return OnLargeStack([&] { return test_api_->Call(method, path, body); });
 }
 
 std::vector<HostLimitation> LocalCluster::HostLimitations() const {
@@ -198,8 +203,10 @@ absl::StatusOr<JobResult> LocalCluster::WaitJob(const ObjectRef& job, absl::Dura
 
 absl::StatusOr<std::unique_ptr<Cluster>> OpenWithOverrides(ClusterOptions options,
                                                            ApiOverrides overrides) {
+  // This file is read again while the cluster runs.
+  options.authentication_config = AbsolutePathOf(options.authentication_config);
   auto opened = std::make_unique<LocalCluster>(std::move(options), std::move(overrides));
-  SKIFF_RETURN_IF_ERROR(opened->Start());
+  SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return opened->Start(); }));
   return opened;
 }
 

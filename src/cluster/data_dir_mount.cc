@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/fnv1a.h"
+#include "base/paths.h"
 #include "base/read_file.h"
 #include "base/replace_file.h"
 #include "runtime/file_tree.h"
@@ -88,7 +89,7 @@ void RecordDataDirMount(const std::string& data_dir, const Logger& logger) {
   if (ReadFileContents(path).value_or("") == text) return;
   PruneMountRecords();
   std::error_code error;
-  std::filesystem::create_directories(MountRecordsDir(), error);
+  CreateOwnedDirectories(MountRecordsDir(), error);
   if (const absl::Status written = ReplacePrivateFile(path, text); !written.ok()) {
     logger.Warning(
         "a start while %s is not mounted would create a new cluster, because the mount point "

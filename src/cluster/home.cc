@@ -10,6 +10,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/paths.h"
 #include "base/status.h"
 #include "cluster/data_dir_mount.h"
 #include "cluster/data_dir_path.h"
@@ -87,7 +88,7 @@ absl::Status Home::Make(const std::string& data_dir) {
   }
   std::error_code error;
   const fs::path absolute = fs::absolute(data_dir, error);
-  fs::create_directories(absolute, error);
+  CreateOwnedDirectories(absolute, error);
   if (error) {
     const absl::Status status = ErrnoStatus(error.value(), data_dir);
     const bool of_the_path =
@@ -108,7 +109,7 @@ absl::Status Home::Make(const std::string& data_dir) {
 
 absl::Status Home::MakeTemporary() {
   const char* tmpdir = std::getenv("TMPDIR");
-  const std::string base = tmpdir != nullptr ? tmpdir : "/tmp";
+  const std::string base = tmpdir != nullptr && *tmpdir != '\0' ? AbsolutePathOf(tmpdir) : "/tmp";
   RemoveAbandoned(base);
   std::string pattern = absl::StrCat(base, "/", kPrefix, std::string(kSuffixLength, 'X'));
   if (mkdtemp(pattern.data()) == nullptr) return ErrnoStatus(errno, pattern);

@@ -11,6 +11,7 @@
 #include "apiserver/http/transport.h"
 #include "apiserver/metrics/collector.h"
 #include "base/fork_safety.h"
+#include "base/host_call.h"
 #include "base/uv_executor.h"
 #include "cluster/control_plane/control_plane.h"
 #include "cluster/control_plane/datastore.h"
@@ -174,22 +175,29 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
 
   template <typename Call>
   auto WithObjects(Call call) -> decltype(call(std::declval<Objects&>())) {
-    return Inside([&] { return call(*objects_); });
+    // These calls are frequent and use no files, so they omit GuardHostCall's system calls.
+    return ThroughGate([&] { return OnLargeStack([&] { return call(*objects_); }); });
   }
 
   absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override;
 
   std::shared_ptr<SandboxLink> LinkToSandbox(api::ObjectPtr pod);
 
+  absl::Status CloseParts(bool stop_pods);
   void EndCalls(const absl::Status& why);
   static absl::Status Closed() { return absl::UnavailableError("the cluster is closed"); }
 
   bool InCallback() const;
 
+  template <typename Call>
+  auto Inside(Call call) -> decltype(call()) {
+    return ThroughGate([&] { return GuardHostCall(std::move(call)); });
+  }
+
   // Every call of the host goes through here: one that comes once Close has begun is turned away,
   // and Close waits for those that came before.
   template <typename Call>
-  auto Inside(Call call) -> decltype(call()) {
+  auto ThroughGate(Call call) -> decltype(call()) {
     if (inherited()) return InheritedHandleError();
     const Gate::Pass pass(gate_.get());
     if (!pass.entered()) return Closed();

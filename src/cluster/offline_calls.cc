@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/clock.h"
+#include "base/host_call.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "cluster/control_plane/datastore.h"
@@ -31,14 +32,18 @@ absl::StatusOr<SnapshotInfo> Cluster::SaveOfflineWith(const ClusterOptions& opti
                                                       const std::string& path) {
   SKIFF_ASSIGN_OR_RETURN(const store::SecretKeys keys,
                          store::SecretKeys::Load(options.encryption_key_file));
-  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved,
-                         store::SaveOffline(cluster::StoreOf(options.data_dir), path, keys));
+  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved, GuardHostCall([&] {
+                           return store::SaveOffline(cluster::StoreOf(options.data_dir), path,
+                                                     keys);
+                         }));
   return SnapshotInfo{saved.revision, saved.objects, saved.bytes};
 }
 
 absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshotWith(const ClusterOptions& options,
                                                           const std::string& path) {
-  if (!options.datastore.endpoints.empty()) return cluster::RestoreIntoDatastore(path, options);
+  if (!options.datastore.endpoints.empty()) {
+    return GuardHostCall([&] { return cluster::RestoreIntoDatastore(path, options); });
+  }
   return RestoreSnapshot(path, options.data_dir, options.member);
 }
 
@@ -64,7 +69,7 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
         "join");
   }
   // This verifies the snapshot before anything is made.
-  SKIFF_RETURN_IF_ERROR(cluster::RestoreNetwork(path, data_dir));
+  SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return cluster::RestoreNetwork(path, data_dir); }));
   // With a new origin, the restored cluster does not prune the backups of the former one.
   const std::string origin = cluster::BackupOriginFileOf(data_dir);
   if (unlink(origin.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, origin);
@@ -74,15 +79,17 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
     id = identity->id;
     note = store::MemberNote(identity->name, identity->address);
   }
-  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary restored,
-                         store::RestoreSnapshot(path, cluster::StoreOf(data_dir), id, note));
+  SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary restored, GuardHostCall([&] {
+                           return store::RestoreSnapshot(path, cluster::StoreOf(data_dir), id,
+                                                         note);
+                         }));
   if (identity) SKIFF_RETURN_IF_ERROR(cluster::BeginLife(&*identity, data_dir));
   return SnapshotInfo{restored.revision, restored.objects, restored.bytes};
 }
 
 // Ordinary pods run without these features.
 static void AddIsolationChecks(std::vector<HostCheck>* out) {
-  for (const runtime::CheckResult& check : runtime::CheckIsolation()) {
+  for (const runtime::CheckResult& check : GuardHostCall(runtime::CheckIsolation)) {
     out->push_back({check.name, check.ok, check.detail, check.remedy, /*optional=*/true});
   }
 }
@@ -90,16 +97,16 @@ static void AddIsolationChecks(std::vector<HostCheck>* out) {
 std::vector<HostCheck> CheckHost() {
   std::vector<HostCheck> out;
   if (Rootless()) {
-    for (const runtime::CheckResult& check : worker::CheckRootless()) {
+    for (const runtime::CheckResult& check : GuardHostCall(worker::CheckRootless)) {
       out.push_back({check.name, check.ok, check.detail, check.remedy, !out.empty()});
     }
     AddIsolationChecks(&out);
     return out;
   }
-  for (const runtime::CheckResult& check : runtime::CheckHost()) {
+  for (const runtime::CheckResult& check : GuardHostCall(runtime::CheckHost)) {
     out.push_back({check.name, check.ok, check.detail, check.remedy});
   }
-  for (const network::NetworkFinding& check : network::CheckHostNetwork()) {
+  for (const network::NetworkFinding& check : GuardHostCall(network::CheckHostNetwork)) {
     out.push_back({check.name, check.ok, check.detail, check.remedy});
   }
   AddIsolationChecks(&out);

@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "api/json_value.h"
 #include "base/fork_safety.h"
+#include "base/host_call.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "client/oidc.h"
@@ -244,7 +245,7 @@ absl::StatusOr<std::unique_ptr<Dashboard>> Dashboard::Open(DashboardOptions opti
     return Annotate(config.status(),
                     "the dashboard needs the kubeconfig of a cluster that has the option `listen`");
   }
-  return dashboard::OpenServer(*std::move(config), options);
+  return GuardHostCall([&] { return dashboard::OpenServer(*std::move(config), options); });
 }
 
 }  // namespace skiff

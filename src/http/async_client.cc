@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <atomic>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/exit_pause.h"
 #include "base/status.h"
 #include "base/thread.h"
 #include "base/uv_executor.h"
@@ -181,6 +183,7 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
 
   void Run() {
     while (true) {
+      std::optional<ActiveWork> working(std::in_place);
       std::vector<std::shared_ptr<Call>> begun;
       RequestId cancelled_up_to = 0;
       bool stopped = false;
@@ -200,6 +203,7 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
         CURL* const handle = message->easy_handle;
         End(handle, active_.at(handle).transfer->Finish(message->data.result));
       }
+      working.reset();
       int timeout_ms = 3'600'000;
       for (const auto& [handle, active] : active_) {
         timeout_ms = std::min(timeout_ms, active.transfer->PollTimeoutMs());

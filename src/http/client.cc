@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/exit_pause.h"
 #include "base/status.h"
 #include "http/client_transfer.h"
 
@@ -129,6 +130,7 @@ absl::StatusOr<ClientResponse> Client::Do(ClientRequest request, BodyStream stre
     }
     while (!result && !own.cancelled()) {
       int count = 0;
+      PauseIfExiting();
       curl_multi_perform(multi, &count);
       if (const CURLMsg* message = curl_multi_info_read(multi, &count)) {
         result = transfer.Finish(message->data.result);

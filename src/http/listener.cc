@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/host_call.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
 
@@ -61,6 +62,7 @@ void Listener::Watch(Source* source) {
 }
 
 void Listener::Accept(Source* source) {
+  ReserveStandardDescriptors();
   for (int i = 0; i < kAtOnce; ++i) {
     UniqueFd connection(
         accept4(source->socket.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));

@@ -4,6 +4,7 @@
 #include <uv.h>
 
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -170,8 +171,9 @@ class TcpLink final : public std::enable_shared_from_this<TcpLink> {
     uv_read_start(
         stream(),
         [](uv_handle_t*, size_t, uv_buf_t* buffer) {
-          thread_local char bytes[64 << 10];  // Nothing stays in it.
-          *buffer = uv_buf_init(bytes, sizeof bytes);
+          // An array would take this much from the stack of every thread of the host.
+          thread_local std::vector<char> bytes(64 << 10);
+          *buffer = uv_buf_init(bytes.data(), static_cast<unsigned>(bytes.size()));
         },
         [](uv_stream_t* from, ssize_t n, const uv_buf_t* buffer) {
           if (n != 0) static_cast<TcpLink*>(from->data)->OnRead(n, buffer->base);

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/poll_for.h"
 #include "base/status.h"
 #include "http/client_transfer.h"
 
@@ -23,7 +24,7 @@ constexpr uint64_t kMaxReceivedMessageBytes = 16 << 20;
 
 absl::Status AwaitUpgradeSocket(int fd, int16_t event) {
   pollfd wait{fd, event, 0};
-  if (poll(&wait, 1, kUpgradeWaitMillis) != 0) return absl::OkStatus();
+  if (PollFor(&wait, 1, kUpgradeWaitMillis) != 0) return absl::OkStatus();
   return absl::DeadlineExceededError("the server did not answer the WebSocket handshake");
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "base/fnv1a.h"
+#include "base/paths.h"
 #include "base/status.h"
 #include "network/host_inspection.h"
 #include "network/host_ipv6.h"
@@ -80,11 +81,11 @@ void RemoveAbandonedNamespaces(const NetworkNamespace& host, Rtnetlink* routing)
 
 absl::StatusOr<UniqueFd> ClaimName(const std::string& name, const std::string& state_dir) {
   std::error_code error;
-  std::filesystem::create_directories(state_dir, error);
+  CreateOwnedDirectories(state_dir, error);
   if (error) return ErrnoStatus(error.value(), state_dir);
   const std::string path = OwnerPath(name);
   UniqueFd lock(open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-  if (!lock.valid() || flock(lock.get(), LOCK_SH) != 0 ||
+  if (!lock.valid() || TEMP_FAILURE_RETRY(flock(lock.get(), LOCK_SH)) != 0 ||
       write(lock.get(), state_dir.data(), state_dir.size()) < 0) {
     return ErrnoStatus(errno, absl::StrCat("write ", path));
   }

@@ -62,7 +62,7 @@ absl::StatusOr<uint32_t> PodLinks::Lease(const std::string& pod_uid) {
     if (taken.contains(number)) continue;
     const std::string path = absl::StrCat(lease_dir_, "/", pod_uid);
     const std::string temporary = path + ".new";
-    if (!(std::ofstream(temporary) << number << std::flush) ||
+    if (!(std::ofstream(temporary) << absl::StrCat(number) << std::flush) ||
         rename(temporary.c_str(), path.c_str()) != 0) {
       const int error = errno;
       unlink(temporary.c_str());

@@ -56,7 +56,8 @@ absl::Status ClaimHostDir(const std::string& dir, const std::string& state_dir) 
   if (MachineHasKubelet()) return absl::AlreadyExistsError("a kubelet runs on this machine");
   SKIFF_RETURN_IF_ERROR(MakeHostDir(dir));
   const UniqueFd lock(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!lock.valid() || flock(lock.get(), LOCK_EX) != 0) return ErrnoStatus(errno, "lock " + dir);
+  if (!lock.valid() || TEMP_FAILURE_RETRY(flock(lock.get(), LOCK_EX)) != 0)
+    return ErrnoStatus(errno, "lock " + dir);
   const std::string owner = OwnerOfHostDir(dir);
   absl::Status claimed;
   if (!owner.empty() && owner != state_dir && HostPathExists(owner)) {

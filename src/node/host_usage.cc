@@ -12,6 +12,7 @@ namespace {
 
 int64_t HostBusyNanoseconds() {
   std::ifstream stat("/proc/stat");
+  stat.imbue(std::locale::classic());  // The host's locale may group digits with spaces.
   std::string label;
   int64_t user = 0, nice = 0, system = 0, idle = 0, iowait = 0, irq = 0, softirq = 0;
   stat >> label >> user >> nice >> system >> idle >> iowait >> irq >> softirq;
@@ -20,6 +21,7 @@ int64_t HostBusyNanoseconds() {
 
 std::optional<client::Supply> HostMemorySupply() {
   std::ifstream info("/proc/meminfo");
+  info.imbue(std::locale::classic());
   client::Supply out;
   std::string key;
   for (int64_t kibibytes = 0; info >> key >> kibibytes;) {
@@ -37,6 +39,7 @@ std::optional<client::Supply> HostPidSupply() {
   std::ifstream("/proc/sys/kernel/pid_max") >> pid_max;
   std::ifstream("/proc/sys/kernel/threads-max") >> threads_max;
   std::ifstream load("/proc/loadavg");  // "0.1 0.1 0.1 RUNNABLE/TASKS LAST_PID"
+  load.imbue(std::locale::classic());
   load.ignore(std::numeric_limits<std::streamsize>::max(), '/') >> tasks;
   const int64_t most = std::min(pid_max, threads_max);
   if (most <= 0 || tasks <= 0) return std::nullopt;

@@ -106,7 +106,7 @@ absl::Status RotateLog(const std::string& path, int max_files,
   const std::string oldest = Rotated(path, std::max(max_files - 1, 1));
   if (access(oldest.c_str(), F_OK) == 0) {
     const int64_t dropped = DroppedBytes(path) + VisibleBytes(oldest);
-    std::ofstream(DroppedFile(path)) << dropped;
+    std::ofstream(DroppedFile(path)) << absl::StrCat(dropped);
     unlink(oldest.c_str());
   }
   for (int number = std::max(max_files - 2, 0); number > 0; --number) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/containers.h"
 #include "base/list_directory.h"
+#include "base/paths.h"
 #include "base/status.h"
 #include "node/host_paths.h"
 
@@ -33,7 +34,7 @@ absl::Status WriteLogLink(const std::string& path, const std::string& target) {
   if (symlink(target.c_str(), path.c_str()) == 0) return absl::OkStatus();
   std::error_code error;
   if (errno == ENOENT) {  // Somebody has cleaned /var/log.
-    std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
+    CreateOwnedDirectories(std::filesystem::path(path).parent_path(), error);
   } else if (std::filesystem::read_symlink(path, error) == target) {
     return absl::OkStatus();
   }

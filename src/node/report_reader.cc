@@ -25,7 +25,9 @@ void AddProcessSeries(SeriesWriter* out) {
                                  absl::DurationFromTimeval(used.ru_stime)));
   double virtual_pages = 0;
   double resident_pages = 0;
-  std::ifstream("/proc/self/statm") >> virtual_pages >> resident_pages;
+  std::ifstream statm("/proc/self/statm");
+  statm.imbue(std::locale::classic());
+  statm >> virtual_pages >> resident_pages;
   const auto page_bytes = static_cast<double>(sysconf(_SC_PAGESIZE));
   out->Add("process_virtual_memory_bytes", {}, virtual_pages * page_bytes);
   out->Add("process_resident_memory_bytes", {}, resident_pages * page_bytes);

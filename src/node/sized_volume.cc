@@ -75,7 +75,7 @@ absl::Status RunOnImage(std::vector<std::string> words, const UniqueFd& image, i
   const UniqueFd output(memfd_create("output", MFD_CLOEXEC));
   if (!output.valid()) return ErrnoStatus(errno, "run " + name);
   words.emplace_back("/proc/self/fd/0");
-  SKIFF_ASSIGN_OR_RETURN(const int code, runtime::RunHead(program, words, output, image.get()));
+  SKIFF_ASSIGN_OR_RETURN(const int code, runtime::RunHostTool(program, words, output, image.get()));
   if (code >= 0 && code <= worst_code) return absl::OkStatus();
   std::string tail(kShownToolOutput, '\0');
   const off_t begin = std::max<off_t>(lseek(output.get(), 0, SEEK_END) - kShownToolOutput, 0);

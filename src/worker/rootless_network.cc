@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/poll_for.h"
 #include "base/socket_pair.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
@@ -168,7 +169,7 @@ absl::Status RootlessNetwork::StartCarrier(const std::string& program, bool ipv6
   for (int waited = 0;
        waited < kCarrierPatienceMs && absl::StrContains(runtime::ReadRecord(proc + "dev"), "tap0:");
        waited += kCarrierPollMs) {
-    poll(nullptr, 0, kCarrierPollMs);
+    PollFor(nullptr, 0, kCarrierPollMs);
   }
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd shim, runtime::LoadHead());
   UniqueFd theirs;
@@ -179,7 +180,7 @@ absl::Status RootlessNetwork::StartCarrier(const std::string& program, bool ipv6
   theirs.Reset();
   pollfd ended{carrier_.get(), POLLIN, 0};
   for (int waited = 0; waited < kCarrierPatienceMs; waited += kCarrierPollMs) {
-    if (poll(&ended, 1, kCarrierPollMs) > 0) break;
+    if (PollFor(&ended, 1, kCarrierPollMs) > 0) break;
     // The default route is the last thing that a carrier sets up.
     if (CarrierHasDefaultRoute(proc)) return absl::OkStatus();
   }
@@ -192,7 +193,7 @@ void RootlessNetwork::StopCarrier() {
   if (!carrier_.valid()) return;
   shutdown(carrier_.get(), SHUT_WR);
   pollfd ended{carrier_.get(), POLLIN, 0};
-  poll(&ended, 1, kCarrierPatienceMs);
+  PollFor(&ended, 1, kCarrierPatienceMs);
   carrier_.Reset();
 }
 

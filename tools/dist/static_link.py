@@ -49,7 +49,7 @@ fi
 {cxx} "$@" {program} \\
   -ldl -lrt -Wl,-Map=skiff.map -o skiff
 {cxx} "$@" {library} \\
-  -ldl -lrt -Wl,-z,nodelete -o libskiff.so
+  -ldl -lrt -o libskiff.so
 rm skiff-head head_bytes.o glibc_compat.o libc_data.o
 """
 

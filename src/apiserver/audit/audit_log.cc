@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/paths.h"
 #include "base/read_file.h"
 #include "base/status.h"
 
@@ -27,8 +28,7 @@ absl::StatusOr<std::shared_ptr<AuditLog>> AuditLog::Open(Options options, Logger
   out->options_.path = std::filesystem::absolute(out->options_.path, ignored).string();
   out->policy_ = *std::move(policy);
   out->logger_ = std::move(logger);
-  std::filesystem::create_directories(std::filesystem::path(out->options_.path).parent_path(),
-                                      ignored);
+  CreateOwnedDirectories(std::filesystem::path(out->options_.path).parent_path(), ignored);
   const MutexLock lock(&out->mutex_);
   if (const absl::Status opened = out->OpenFile(); !opened.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("audit log ", opened.message()));

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "base/paths.h"
 #include "base/replace_file.h"
 
 namespace skiff::cluster {
@@ -9,7 +10,7 @@ namespace skiff::cluster {
 absl::Status WriteSecretFile(const std::string& path, absl::string_view bytes) {
   std::error_code error;
   const std::filesystem::path directory = std::filesystem::path(path).parent_path();
-  if (!directory.empty()) std::filesystem::create_directories(directory, error);
+  if (!directory.empty()) CreateOwnedDirectories(directory, error);
   if (error) return ErrnoStatus(error.value(), path);
   return ReplacePrivateFile(path, bytes);
 }

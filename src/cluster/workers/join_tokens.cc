@@ -1,6 +1,7 @@
 // The join token calls of include/skiff/worker.h. They act with the CA in the data directory.
 #include "absl/strings/str_cat.h"
 #include "base/clock.h"
+#include "base/host_call.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
 #include "cluster/workers/join_token_records.h"
@@ -14,6 +15,7 @@ absl::StatusOr<std::string> CreateJoinToken(const std::string& data_dir, absl::D
   SKIFF_ASSIGN_OR_RETURN(const TlsIdentity authority, cluster::StoredApiAuthority(data_dir));
   // The token holds whole seconds; it is never valid for less than `ttl`.
   absl::Time expires = absl::FromUnixSeconds(absl::ToUnixSeconds(SystemClock().Now() + ttl));
+  const WithoutWriteSignals guard;
   cluster::JoinTokenRecords records(data_dir, authority);
   while (true) {  // Tokens differ only in their expiry, and each must be revocable alone.
     expires += absl::Seconds(1);
@@ -31,6 +33,7 @@ absl::StatusOr<std::vector<JoinTokenInfo>> ListJoinTokens(const std::string& dat
 
 absl::Status RevokeJoinToken(const std::string& data_dir, const std::string& token_or_id) {
   SKIFF_ASSIGN_OR_RETURN(const TlsIdentity authority, cluster::StoredApiAuthority(data_dir));
+  const WithoutWriteSignals guard;
   cluster::JoinTokenRecords records(data_dir, authority);
   if (const auto token = client::ParseJoinToken(token_or_id); token.ok()) {
     if (!client::VerifyJoinToken(authority, token_or_id, absl::InfinitePast()).ok()) {

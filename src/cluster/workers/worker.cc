@@ -10,7 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "api/cluster_network.h"
 #include "base/fork_safety.h"
+#include "base/host_call.h"
 #include "base/ip_address.h"
+#include "base/paths.h"
 #include "base/public_key.h"
 #include "base/status.h"
 #include "client/remote/join_token.h"
@@ -112,6 +114,10 @@ class JoinedWorker final : public ProcessBound, public Worker {
 
   absl::Status Close(bool stop_pods) override {
     if (inherited()) return absl::OkStatus();
+    return GuardHostCall([&] { return CloseParts(stop_pods); });
+  }
+
+  absl::Status CloseParts(bool stop_pods) {
     MutexLock lock(&mutex_);
     absl::Status result;
     if (follower_ != nullptr) follower_->Stop();
@@ -273,8 +279,11 @@ class JoinedWorker final : public ProcessBound, public Worker {
 }  // namespace cluster
 
 absl::StatusOr<std::unique_ptr<Worker>> Worker::Open(WorkerOptions options) {
+  // These files are read again when the worker's address changes.
+  options.registries = AbsolutePathOf(options.registries);
+  options.devices = AbsolutePathOf(options.devices);
   auto worker = std::make_unique<cluster::JoinedWorker>(std::move(options));
-  SKIFF_RETURN_IF_ERROR(worker->Start());
+  SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return worker->Start(); }));
   return worker;
 }
 

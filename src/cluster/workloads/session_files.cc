@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "absl/strings/str_split.h"
+#include "base/host_call.h"
 #include "base/status.h"
 
 namespace skiff::cluster {
@@ -47,17 +48,8 @@ absl::StatusOr<SessionRequest> RequestWithMode(absl::string_view op, const std::
 
 // sendfile(2) has no MSG_NOSIGNAL, and the host's handling of SIGPIPE is its own.
 ssize_t SendfileWithoutSignal(int socket, int fd, size_t size) {
-  sigset_t pipe, before;
-  sigemptyset(&pipe);
-  sigaddset(&pipe, SIGPIPE);
-  pthread_sigmask(SIG_BLOCK, &pipe, &before);
-  const ssize_t n = sendfile(socket, fd, nullptr, size);
-  const int error = errno;
-  const timespec now{};
-  if (n != static_cast<ssize_t>(size)) sigtimedwait(&pipe, nullptr, &now);
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  errno = error;
-  return n;
+  const WithoutWriteSignals guard;
+  return sendfile(socket, fd, nullptr, size);
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "api/errors.h"
+#include "base/poll_for.h"
 #include "base/status.h"
 
 namespace skiff::cluster {
@@ -136,7 +137,7 @@ absl::Status SessionRequest::Check() const {
 absl::Status SessionStream::AwaitReady(int event) const {
   pollfd wait{socket_.get(), static_cast<int16_t>(event), 0};
   const int millis = static_cast<int>(absl::ToInt64Milliseconds(kStallLimit));
-  if (poll(&wait, 1, millis) != 0) return absl::OkStatus();
+  if (PollFor(&wait, 1, millis) != 0) return absl::OkStatus();
   return SessionBroken(absl::StrCat("no response for ", absl::FormatDuration(kStallLimit)));
 }
 

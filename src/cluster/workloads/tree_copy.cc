@@ -9,6 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "base/host_call.h"
 #include "base/rng.h"
 #include "base/status.h"
 
@@ -87,6 +88,7 @@ class OutwardCopy {
   absl::Status Fill(const std::string& path, int fd, const std::string& shown) {
     return files_->Read(path, &budget_, [&](absl::string_view data) {
       while (!data.empty()) {
+        const WithoutWriteSignals guard;
         const ssize_t n = TEMP_FAILURE_RETRY(write(fd, data.data(), data.size()));
         if (n < 0) return LocalFileError(errno, "write", shown);
         data.remove_prefix(static_cast<size_t>(n));

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/image_reference.h"
+#include "base/paths.h"
 #include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -32,7 +33,7 @@ namespace dom = simdjson::dom;
 
 absl::Status MakeDirectory(const std::string& path) {
   std::error_code error;
-  std::filesystem::create_directories(path, error);
+  CreateOwnedDirectories(path, error);
   if (error) return ErrnoStatus(error.value(), path);
   return absl::OkStatus();
 }
@@ -52,7 +53,8 @@ absl::Status WriteFile(const std::string& path, absl::string_view content) {
 // Held while the directory is changed: another process may load an image into the same store.
 absl::StatusOr<UniqueFd> LockStore(const std::string& dir) {
   UniqueFd fd(open((dir + "/lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (!fd.valid() || flock(fd.get(), LOCK_EX) != 0) return ErrnoStatus(errno, dir + "/lock");
+  if (!fd.valid() || TEMP_FAILURE_RETRY(flock(fd.get(), LOCK_EX)) != 0)
+    return ErrnoStatus(errno, dir + "/lock");
   return fd;
 }
 

@@ -52,7 +52,8 @@ absl::StatusOr<std::unique_ptr<Staging>> Staging::Make(const std::string& parent
   std::string path = parent + "/XXXXXX";
   if (mkdtemp(path.data()) == nullptr) return ErrnoStatus(errno, parent);
   UniqueFd fd(open(path.c_str(), O_DIRECTORY | O_CLOEXEC));
-  if (!fd.valid() || flock(fd.get(), LOCK_EX) != 0) return ErrnoStatus(errno, path);
+  if (!fd.valid() || TEMP_FAILURE_RETRY(flock(fd.get(), LOCK_EX)) != 0)
+    return ErrnoStatus(errno, path);
   return std::unique_ptr<Staging>(new Staging(std::move(path), std::move(fd)));
 }
 

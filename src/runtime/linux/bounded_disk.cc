@@ -46,11 +46,12 @@ absl::Status RunMke2fs(const UniqueFd& image) {
   UniqueFd theirs;
   SKIFF_RETURN_IF_ERROR(MakeSocketPair(&ours, &theirs));
   SKIFF_ASSIGN_OR_RETURN(
-      const int code, RunHead(program,
-                              {"mke2fs", "-qF", "-text4", "-b4096", "-I256", "-i8192", "-m0",
-                               "-O^has_journal,^resize_inode,sparse_super2",
-                               "-Enum_backup_sb=0,lazy_itable_init=1,nodiscard", "/proc/self/fd/0"},
-                              theirs, image.get()));
+      const int code,
+      RunHostTool(program,
+                  {"mke2fs", "-qF", "-text4", "-b4096", "-I256", "-i8192", "-m0",
+                   "-O^has_journal,^resize_inode,sparse_super2",
+                   "-Enum_backup_sb=0,lazy_itable_init=1,nodiscard", "/proc/self/fd/0"},
+                  theirs, image.get()));
   if (code == 0) return absl::OkStatus();
   theirs.Reset();
   return absl::InternalError(

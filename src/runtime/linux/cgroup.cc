@@ -17,6 +17,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/paths.h"
+#include "base/poll_for.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
@@ -57,9 +59,9 @@ bool Contains(const std::vector<std::string>& words, absl::string_view word) {
 }
 
 absl::Status MakeDirs(const std::string& path) {
-  if (mkdir(path.c_str(), 0777) == 0 || errno == EEXIST) return absl::OkStatus();
+  if (mkdir(path.c_str(), 0755) == 0 || errno == EEXIST) return absl::OkStatus();
   std::error_code error;
-  fs::create_directories(path, error);
+  CreateOwnedDirectories(path, error);
   return error ? ErrnoStatus(error.value(), path) : absl::OkStatus();
 }
 
@@ -170,7 +172,7 @@ void Cgroups::EmptyRoot() const {
   constexpr int kRounds = 200;
   constexpr int kPauseMs = 10;
   for (int round = 0; round < kRounds && RootIsInhabited(); ++round) {
-    if (round > 0) poll(nullptr, 0, kPauseMs);
+    if (round > 0) PollFor(nullptr, 0, kPauseMs);
     for (const std::string& pid : Words(v2_ + "/cgroup.procs")) {
       // A process of another PID namespace is listed as 0, and cannot be moved.
       if (pid == "0") return;
@@ -402,7 +404,7 @@ void AwaitEmpty(const std::string& path) {
     const ssize_t n = pread(fd.get(), text, sizeof text - 1, 0);
     if (n <= 0 || Field(std::string(text, static_cast<size_t>(n)), "populated") == 0) return;
     pollfd wait{fd.get(), POLLPRI, 0};
-    poll(&wait, 1, 100);
+    PollFor(&wait, 1, 100);
   }
 }
 
@@ -431,7 +433,7 @@ absl::Status RemoveGroups(const std::string& path) {
     // A group may be busy for a moment after its last process has gone.
     for (int tries = 0; rmdir(dir.c_str()) != 0 && errno != ENOENT; ++tries) {
       if (errno != EBUSY || tries == 500) return ErrnoStatus(errno, dir);
-      poll(nullptr, 0, 2);
+      PollFor(nullptr, 0, 2);
     }
   }
   return absl::OkStatus();

@@ -25,12 +25,16 @@ extern "C" const char skiff_head_end[];
 namespace skiff::runtime {
 namespace {
 
+int ExitCodeOfWaitStatus(int status) {
+  return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
 int WaitFor(pid_t pid) {
   int status = 0;
   while (waitpid(pid, &status, 0) < 0) {
     if (errno == ECHILD) return 0;  // The host reaps children itself.
   }
-  return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+  return ExitCodeOfWaitStatus(status);
 }
 
 constexpr size_t kMostPassed = 6;  // As in head/head.h.
@@ -74,8 +78,11 @@ absl::StatusOr<UniqueFd> LoadHead() {
   return program;
 }
 
-absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::string>& words,
-                            const UniqueFd& out, int in) {
+// The process has the descriptors `extra` under the numbers from 4 on.
+static absl::StatusOr<int> SpawnHeadAndWait(const UniqueFd& program,
+                                            const std::vector<std::string>& words,
+                                            const UniqueFd& out, int in,
+                                            const std::vector<int>& extra) {
   std::vector<char*> argv;
   for (const std::string& word : words) argv.push_back(const_cast<char*>(word.c_str()));
   argv.push_back(nullptr);
@@ -88,9 +95,10 @@ absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::stri
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
   };
+  const int end = 4 + static_cast<int>(extra.size());
   // Out of each other's way first: a host that closed its own standard streams has these there.
-  const UniqueFd high_program(fcntl(program.get(), F_DUPFD_CLOEXEC, 4));
-  const UniqueFd high_out(fcntl(out.get(), F_DUPFD_CLOEXEC, 4));
+  const UniqueFd high_program(fcntl(program.get(), F_DUPFD_CLOEXEC, end));
+  const UniqueFd high_out(fcntl(out.get(), F_DUPFD_CLOEXEC, end));
   if (!high_program.valid() || !high_out.valid()) {
     return ErrnoStatus(errno, "start the pod's head");
   }
@@ -102,7 +110,13 @@ absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::stri
   posix_spawn_file_actions_adddup2(&actions, high_out.get(), 1);
   posix_spawn_file_actions_adddup2(&actions, high_out.get(), 2);
   posix_spawn_file_actions_adddup2(&actions, high_program.get(), 3);
-  posix_spawn_file_actions_addclosefrom_np(&actions, 4);
+  std::vector<UniqueFd> high_extra;
+  for (int target = 4; target < end; ++target) {
+    const UniqueFd& high = high_extra.emplace_back(fcntl(extra[target - 4], F_DUPFD_CLOEXEC, end));
+    if (!high.valid()) return ErrnoStatus(errno, "duplicate a descriptor");
+    posix_spawn_file_actions_adddup2(&actions, high.get(), target);
+  }
+  posix_spawn_file_actions_addclosefrom_np(&actions, end);
   // The host's signal mask and dispositions are its own: the head begins afresh.
   sigset_t none, all;
   sigemptyset(&none);
@@ -114,6 +128,29 @@ absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::stri
   const int error = posix_spawn(&pid, "/proc/self/fd/3", &actions, &attributes, argv.data(), env);
   if (error != 0) return ErrnoStatus(error, "start the pod's head");
   return WaitFor(pid);
+}
+
+absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::string>& words,
+                            const UniqueFd& out, int in) {
+  return SpawnHeadAndWait(program, words, out, in, {});
+}
+
+absl::StatusOr<int> RunHostTool(const UniqueFd& program, std::vector<std::string> words,
+                                const UniqueFd& out, int in) {
+  const std::string name = words.front();
+  SKIFF_ASSIGN_OR_RETURN(const UniqueFd shim, LoadHead());
+  UniqueFd ours;
+  UniqueFd theirs;
+  SKIFF_RETURN_IF_ERROR(MakeSocketPair(&ours, &theirs));
+  words.insert(words.begin(), {"skiff-head", "tool"});
+  SKIFF_RETURN_IF_ERROR(
+      SpawnHeadAndWait(shim, words, out, in, {program.get(), theirs.get()}).status());
+  int status = 0;
+  if (recv(ours.get(), &status, sizeof status, MSG_DONTWAIT) <= 0) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot run ", name, ": its parent process could not fork or was killed"));
+  }
+  return ExitCodeOfWaitStatus(status);
 }
 
 absl::StatusOr<std::string> OrderHead(const std::string& dir, const std::vector<std::string>& words,
@@ -132,7 +169,8 @@ absl::StatusOr<std::string> OrderHead(const std::string& dir, const std::vector<
   address.sun_family = AF_UNIX;
   const std::string path = absl::StrCat("/proc/self/fd/", at.get(), "/head.sock");
   path.copy(address.sun_path, sizeof address.sun_path - 1);
-  if (connect(fd.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
+  if (TEMP_FAILURE_RETRY(
+          connect(fd.get(), reinterpret_cast<sockaddr*>(&address), sizeof address)) != 0) {
     return errno == EAGAIN ? late() : ErrnoStatus(errno, "reach the pod's head");
   }
   std::string message;

@@ -22,6 +22,11 @@ absl::StatusOr<UniqueFd> LoadHead();
 absl::StatusOr<int> RunHead(const UniqueFd& program, const std::vector<std::string>& words,
                             const UniqueFd& out, int in = -1);
 
+// The same for another program, such as mke2fs. RunHead returns 0 if the host has reaped the
+// process; this function always returns the real exit code.
+absl::StatusOr<int> RunHostTool(const UniqueFd& program, std::vector<std::string> words,
+                                const UniqueFd& out, int in);
+
 // Tells the head of the pod directory `dir` to do something, in the words of head/head.c; `given`
 // are descriptors that it needs for it; what comes back goes to `returned`, if there is any.
 // Returns its answer. kUnavailable: it went away; kDeadlineExceeded: it takes longer than `longest`

@@ -18,6 +18,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/signal_mask.h"
+#include "base/socket_pair.h"
 #include "runtime/linux/bounded_disk.h"
 #include "runtime/linux/cgroup.h"
 #include "runtime/linux/devices.h"
@@ -29,11 +31,15 @@ namespace {
 // What `attempt` returns, in a child that has namespaces of its own to try it in: nothing of it
 // stays. It shares our memory, so it makes system calls and nothing else.
 bool TryApart(int namespaces, bool (*attempt)()) {
+  // The child reports on a socket, because the host may reap it and take its exit status.
+  UniqueFd ours, theirs;
+  if (!MakeSocketPair(&ours, &theirs).ok()) return false;
+  const WithoutSignals none;  // The host's handlers must not run in the child.
   const pid_t pid = vfork();
-  if (pid == 0) _exit(unshare(namespaces) == 0 && attempt() ? 0 : 1);
-  int status = 1;
-  if (pid < 0 || waitpid(pid, &status, 0) != pid) return false;
-  return WIFEXITED(status) && WEXITSTATUS(status) == 0;
+  if (pid == 0) _exit(unshare(namespaces) != 0 || !attempt() || write(theirs.get(), "", 1) != 1);
+  if (pid > 0) waitpid(pid, nullptr, 0);
+  char passed = 0;
+  return recv(ours.get(), &passed, 1, MSG_DONTWAIT) == 1;
 }
 
 // Whether this process may use the capability now (capabilities(7), the effective set).

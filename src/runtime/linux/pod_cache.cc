@@ -6,6 +6,8 @@
 
 #include <utility>
 
+#include "base/poll_for.h"
+
 namespace skiff::runtime {
 
 PodCache::PodCache(int64_t shim_pid, absl::Time started_at)
@@ -24,7 +26,7 @@ std::optional<int64_t> PodCache::LivingShim() const {
   const std::shared_ptr<const UniqueFd> pidfd = shim_pidfd();
   if (pidfd == nullptr) return stopped() ? std::optional<int64_t>(0) : std::nullopt;
   pollfd exited{pidfd->get(), POLLIN, 0};
-  const int ready = poll(&exited, 1, 0);
+  const int ready = PollFor(&exited, 1, 0);
   if (ready < 0) return std::nullopt;
   return ready == 0 ? shim_pid_ : 0;
 }

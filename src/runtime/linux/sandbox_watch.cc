@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/notification.h"
+#include "base/poll_for.h"
 #include "base/status.h"
 #include "runtime/linux/records.h"
 
@@ -168,7 +169,7 @@ void AwaitExit(pid_t pid) {
   const UniqueFd pidfd(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
   if (!pidfd.valid()) return;
   pollfd wait{pidfd.get(), POLLIN, 0};
-  poll(&wait, 1, 5000);
+  PollFor(&wait, 1, 5000);
 }
 
 }  // namespace skiff::runtime

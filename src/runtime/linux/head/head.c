@@ -30,6 +30,7 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -695,6 +696,8 @@ int main(int argc, char** argv) {
   words = argv[0];
   words_size = (size_t)(argv[argc - 1] + strlen(argv[argc - 1]) - argv[0]);
   if (argc == 2 && strcmp(argv[0], "skiff-init") == 0) return run_init(argv[1]);
+  if (argc >= 3 && strcmp(argv[1], "tool") == 0) return run_tool(argv + 2);
+  umask(umask(0) | 022);
   /* What the host left open is not a pod's business, nor is this program itself. */
   close_range(3, ~0U, 0);
   if (argc == 2 && strcmp(argv[1], "enter") == 0) return admit_for_another();

@@ -94,6 +94,9 @@ int clone_shared_memory(int space);
 /* `head guard` (guard.c). Returns the exit code. */
 int guard_program(const char* log, char** argv);
 
+/* `head tool` (tool.c). Returns the exit code. */
+int run_tool(char** argv);
+
 /* `head launcher` (launcher.c). Returns the exit code. */
 int run_launcher(void);
 
