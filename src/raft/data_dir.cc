@@ -161,7 +161,7 @@ absl::Status MarkDataDir(const std::string& dir) {
 absl::Status FindDamagedTable(const std::string& dir, const rocksdb::Status& opened) {
   // It looks for a table under an older kind of name, too, and then speaks of that.
   const std::string text = opened.ToString();
-  const size_t end = text.find(".ldb: No such file");
+  const size_t end = text.find(absl::StrCat(".ldb: ", std::strerror(ENOENT)));
   if (end != std::string::npos) {
     const size_t start = text.rfind('/', end) + 1;
     return DamagedFile(absl::StrCat(dir, "/", text.substr(start, end - start), ".sst"), 0,
@@ -193,12 +193,11 @@ absl::Status FromRocks(const rocksdb::Status& status, absl::string_view dir) {
   if (status.ok()) return absl::OkStatus();
   const std::string text = status.ToString();
   const std::string message = absl::StrCat(dir, ": ", text);
-  if (absl::StrContains(text, kTooManyFiles)) {
+  if (NamesErrno(text, EMFILE) || NamesErrno(text, ENFILE)) {
     return absl::ResourceExhaustedError(
         absl::StrCat(dir, ": this process has too many files open: raise its limit (ulimit -n)"));
   }
-  if (status.IsNoSpace() || absl::StrContains(text, "No space left") ||
-      absl::StrContains(text, "quota exceeded")) {
+  if (status.IsNoSpace() || NamesErrno(text, ENOSPC) || NamesErrno(text, EDQUOT)) {
     return DiskFullError(dir);
   }
   if (absl::StrContains(text, "lock hold by current process")) {
@@ -209,12 +208,11 @@ absl::Status FromRocks(const rocksdb::Status& status, absl::string_view dir) {
     return absl::FailedPreconditionError(
         absl::StrCat("data directory ", dir, " is in use by another process"));
   }
-  if (absl::StrContains(text, "Permission denied") ||
-      absl::StrContains(text, "Read-only file system")) {
+  if (NamesErrno(text, EACCES) || NamesErrno(text, EROFS)) {
     return absl::PermissionDeniedError(
         absl::StrCat("data directory ", dir, " is not writable: ", text));
   }
-  if (absl::StrContains(text, "No such file")) {
+  if (NamesErrno(text, ENOENT)) {
     return absl::DataLossError(
         absl::StrCat(message, "; offset unknown: the whole file is missing; ", kRemedy));
   }

@@ -151,7 +151,30 @@ absl::Status ReserveLog::WriteSynced(uint64_t offset, absl::string_view bytes) c
   return absl::OkStatus();
 }
 
-absl::Status ReserveLog::Append(const DiskWrite& write) {
+absl::Status ReserveLog::CheckFollows(const HardState& state, Index checkpoint,
+                                      const std::optional<Entry>& last) const {
+  MutexLock lock(&mutex_);
+  const HardState own = contents_.hard_state.value_or(state);
+  bool stale = state.term > own.term ||
+               (state.term == own.term && state.vote != 0 && state.vote != own.vote);
+  if (!contents_.append.empty()) {
+    // RocksDB has entries of the reserve if a crash came between moving them and Clear.
+    const bool foreign = last && last->index > base_ &&
+                         !appended_.contains({last->index, last->term, Crc32c(last->data)});
+    stale = stale || foreign || checkpoint >= contents_.append.front().index;
+  }
+  if (!stale) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(path_,
+                   " is stale: it holds writes from a time when the disk was full, and the store "
+                   "has since changed without them, under an older release or while the file was "
+                   "elsewhere. To keep the store as it is and give up those writes, move the file "
+                   "out of the data directory. Otherwise ",
+                   kRemedy));
+}
+
+absl::Status ReserveLog::Append(DiskWrite write, Index stored) {
+  write.tail = std::max(write.tail, stored);
   const std::string record = EncodeReserveRecord(write);
   const uint64_t before = used();
   if (before + record.size() > capacity()) {
@@ -173,6 +196,10 @@ void ReserveLog::Merge(const DiskWrite& write) {
   contents_.tail = std::max(contents_.tail, write.tail);
   if (write.append.empty()) return;
   std::vector<Entry>& entries = contents_.append;
+  if (entries.empty()) base_ = std::max(contents_.tail, write.append.front().index - 1);
+  for (const Entry& entry : write.append) {
+    appended_.emplace(entry.index, entry.term, Crc32c(entry.data));
+  }
   while (!entries.empty() && entries.back().index >= write.append.front().index) entries.pop_back();
   entries.insert(entries.end(), write.append.begin(), write.append.end());
 }
@@ -183,6 +210,7 @@ absl::Status ReserveLog::Clear() {
   MutexLock lock(&mutex_);
   used_ = 0;
   contents_ = {};
+  appended_.clear();
   return absl::OkStatus();
 }
 

@@ -10,7 +10,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 
 #include "absl/base/thread_annotations.h"
 #include "base/mutex.h"
@@ -26,8 +28,13 @@ class ReserveLog {
   // Creates the file unless it exists: a sixteenth of the file system, and at most 16 MiB.
   absl::Status Allocate();
 
-  // kResourceExhausted: the write does not fit.
-  absl::Status Append(const DiskWrite& write);
+  // Checks that RocksDB, whose state the arguments give, has taken no other writes since the
+  // reserve began. kFailedPrecondition: the reserve is stale, and would overwrite newer writes.
+  absl::Status CheckFollows(const HardState& state, Index checkpoint,
+                            const std::optional<Entry>& last) const;
+
+  // RocksDB may hold entries up to `stored`. kResourceExhausted: the write does not fit.
+  absl::Status Append(DiskWrite write, Index stored);
   // Empties the file durably. Call it when RocksDB has Contents(), and before any other write.
   absl::Status Clear();
 
@@ -48,6 +55,10 @@ class ReserveLog {
   UniqueFd file_;
   mutable Mutex mutex_;
   DiskWrite contents_ ABSL_GUARDED_BY(mutex_);
+  // The last index that RocksDB may have held when the first entry was appended here.
+  Index base_ ABSL_GUARDED_BY(mutex_) = 0;
+  // The index, term and checksum of every appended entry, including those that were replaced.
+  std::set<std::tuple<Index, Term, uint32_t>> appended_ ABSL_GUARDED_BY(mutex_);
   uint64_t used_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t capacity_ ABSL_GUARDED_BY(mutex_) = 0;
 };

@@ -4,13 +4,16 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <thread>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/match.h"
+#include "base/exit_pause.h"
 #include "base/fork_safety.h"
+#include "base/host_call.h"
 #include "base/mutex.h"
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
@@ -24,8 +27,8 @@ namespace {
 // passes, too.
 rocksdb::Status Passing(const rocksdb::Status& status) {
   const std::string text = status.ToString();
-  const bool passes = absl::StrContains(text, kTooManyFiles) ||
-                      absl::StrContains(text, "No space left");  // No inode, for a new file.
+  const bool passes = NamesErrno(text, EMFILE) || NamesErrno(text, ENFILE) ||
+                      NamesErrno(text, ENOSPC);  // No inode, for a new file.
   return status.IsIOError() && passes ? rocksdb::Status::NoSpace(text) : status;
 }
 
@@ -33,6 +36,35 @@ rocksdb::Status FromStatus(const absl::Status& status) {
   if (status.ok()) return rocksdb::Status::OK();
   return Passing(rocksdb::Status::IOError(std::string(status.message())));
 }
+
+// A write-ahead log or a MANIFEST that sets a flag when a write to it fails.
+class MonitoredFile final : public rocksdb::WritableFileWrapper {
+ public:
+  MonitoredFile(std::unique_ptr<rocksdb::WritableFile> file,
+                std::shared_ptr<std::atomic<bool>> failed)
+      : WritableFileWrapper(file.get()), file_(std::move(file)), failed_(std::move(failed)) {}
+
+  rocksdb::Status Append(const rocksdb::Slice& data) override {
+    // A table that was written while exit destroyed RocksDB's globals must not enter the MANIFEST.
+    PauseIfExiting();
+    return Record(file_->Append(data));
+  }
+  rocksdb::Status Append(const rocksdb::Slice& data,
+                         const rocksdb::DataVerificationInfo&) override {
+    return Append(data);
+  }
+  rocksdb::Status Sync() override { return Record(file_->Sync()); }
+  rocksdb::Status Fsync() override { return Sync(); }
+
+ private:
+  rocksdb::Status Record(rocksdb::Status status) {
+    if (!status.ok()) *failed_ = true;
+    return status;
+  }
+
+  const std::unique_ptr<rocksdb::WritableFile> file_;
+  const std::shared_ptr<std::atomic<bool>> failed_;
+};
 
 class ThreadedEnv final : public OwnedEnv {
  public:
@@ -88,6 +120,7 @@ class ThreadedEnv final : public OwnedEnv {
                                   const rocksdb::EnvOptions& options) override {
     const absl::string_view name = absl::string_view(path).substr(path.rfind('/') + 1);
     const uint64_t number = FileNumber(name);
+    ReserveStandardDescriptors();
     if (number != 0) return NewRecordFile(path, number, absl::EndsWith(name, ".log"), file);
     return Passing(EnvWrapper::NewWritableFile(path, file, options));
   }
@@ -126,9 +159,12 @@ class ThreadedEnv final : public OwnedEnv {
   rocksdb::Status PrepareLog() override {
     MutexLock lock(&logs_mutex_);
     if (spare_ != nullptr) return rocksdb::Status::OK();
+    ReserveStandardDescriptors();
     return Passing(MakeChunkedFile(spare_path_, spare_path_, kWalChunk, &spare_));
   }
   rocksdb::Status WriteToLog(uint64_t bytes, absl::FunctionRef<rocksdb::Status()> write) override {
+    MutexLock writing(&write_mutex_);
+    if (LogHasFailed()) return rocksdb::Status::NoSpace();
     std::string empty;
     {
       MutexLock lock(&logs_mutex_);
@@ -140,6 +176,10 @@ class ThreadedEnv final : public OwnedEnv {
     MutexLock lock(&logs_mutex_);
     if (status.ok() && empty_log_ == empty) empty_log_.clear();
     return status;
+  }
+  bool LogHasFailed() override {
+    MutexLock lock(&logs_mutex_);
+    return log_failed_ != nullptr && *log_failed_;
   }
   rocksdb::Status LockFile(const std::string& path, rocksdb::FileLock** lock) override {
     if (lock_ == nullptr || path != lock_path_) return target()->LockFile(path, lock);
@@ -178,7 +218,11 @@ class ThreadedEnv final : public OwnedEnv {
     if (log) empty_log_ = path;
     const rocksdb::Status open = OpenList(path);
     if (!open.ok()) return open;
-    return FromStatus(log ? logs_->Add(number) : logs_->NoteManifest(number));
+    const absl::Status listed = log ? logs_->Add(number) : logs_->NoteManifest(number);
+    const auto failed = std::make_shared<std::atomic<bool>>(false);
+    *file = std::make_unique<MonitoredFile>(std::move(*file), failed);
+    if (log && listed.ok()) log_failed_ = failed;
+    return FromStatus(listed);
   }
 
   // Of the directory of `path`, when it is first needed: then that has been looked through.
@@ -206,7 +250,9 @@ class ThreadedEnv final : public OwnedEnv {
   std::string lock_path_;
   rocksdb::FileLock* lock_ = nullptr;
   std::string spare_path_;
+  Mutex write_mutex_;  // Keeps the log from failing between another write's check and its start.
   Mutex logs_mutex_;
+  std::shared_ptr<std::atomic<bool>> log_failed_ ABSL_GUARDED_BY(logs_mutex_);
   std::unique_ptr<WalList> logs_ ABSL_GUARDED_BY(logs_mutex_);
   std::unique_ptr<rocksdb::WritableFile> spare_ ABSL_GUARDED_BY(logs_mutex_);
   // The path of the newest write-ahead log, until a write to it has succeeded.

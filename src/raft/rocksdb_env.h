@@ -3,6 +3,7 @@
 // behind), and it keeps write-ahead logs and MANIFESTs in chunked files (chunked_file.h).
 #pragma once
 
+#include <cstring>
 #include <memory>
 #include <string>
 
@@ -11,9 +12,12 @@
 
 namespace skiff::raft {
 
-// What an error says that comes of having no descriptor left. RocksDB is told that there is no
-// space, which is the one error that it knows to pass.
-inline constexpr char kTooManyFiles[] = "Too many open files";
+// Whether the text of an error from RocksDB names that errno. The text may be in English
+// or in the language of the host's locale.
+inline bool NamesErrno(const std::string& text, int error_number) {
+  return text.find(std::strerror(error_number)) != std::string::npos ||
+         text.find(strerrordesc_np(error_number)) != std::string::npos;
+}
 
 // Flushes and compactions run on threads that end with the environment. It must outlive its
 // databases.
@@ -30,6 +34,9 @@ class OwnedEnv : public rocksdb::EnvWrapper {
   // RocksDB 7.8 resumes with the log that failed, and aborts at the next write (its issue 12998).
   virtual rocksdb::Status WriteToLog(uint64_t bytes,
                                      absl::FunctionRef<rocksdb::Status()> write) = 0;
+  // Whether a write to the current log has failed all the same, as when that write itself started
+  // the log. WriteToLog then refuses every write until RocksDB has started another log.
+  virtual bool LogHasFailed() = 0;
 };
 std::unique_ptr<OwnedEnv> NewOwnedEnv();
 

@@ -289,6 +289,21 @@ absl::Status RocksdbStorage::OpenDatabase(bool read_only) {
   return absl::OkStatus();
 }
 
+// The read-only database in between serves reads, also if the writable one does not open.
+absl::Status RocksdbStorage::ReopenDatabase() {
+  MutexLock lock(&resume_mutex_);
+  if (!read_only_) {
+    SKIFF_RETURN_IF_ERROR(Error(db_->PauseBackgroundWork()));
+    const absl::Status readable = OpenDatabase(/*read_only=*/true);
+    if (!readable.ok()) db_->ContinueBackgroundWork().PermitUncheckedError();
+    SKIFF_RETURN_IF_ERROR(readable);
+  }
+  must_reopen_ = false;
+  absl::Status writable = OpenDatabase(/*read_only=*/false);
+  if (!writable.ok()) on_reserve_ = true;  // LeaveReserve tries again.
+  return writable;
+}
+
 // Whole files, not only the blocks that will be read: a table whose own description is damaged may
 // seem to have fewer rows.
 absl::Status RocksdbStorage::VerifyTables() {
@@ -448,6 +463,7 @@ absl::StatusOr<Persistent> RocksdbStorage::Load() {
                       FromBigEndian(absl::string_view(hard_state).substr(8))};
   }
   SKIFF_ASSIGN_OR_RETURN(out.checkpoint, ReadCheckpoint());
+  SKIFF_RETURN_IF_ERROR(CheckReserveIsCurrent(out));
   out.commit = out.checkpoint.index;
   last_ = out.checkpoint.index;
   rocksdb::ReadOptions options;
@@ -462,6 +478,15 @@ absl::StatusOr<Persistent> RocksdbStorage::Load() {
   for (const Entry& entry : reserved.append) SKIFF_RETURN_IF_ERROR(AddToLog(entry, &out));
   if (reserved.hard_state) out.hard_state = *reserved.hard_state;
   return out;
+}
+
+absl::Status RocksdbStorage::CheckReserveIsCurrent(const Persistent& stored) {
+  if (reserve_.used() == 0) return absl::OkStatus();
+  const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(rocksdb::ReadOptions(), log_));
+  it->SeekToLast();
+  SKIFF_RETURN_IF_ERROR(Error(it->status()));
+  const auto last = it->Valid() ? DecodeEntry(it->key(), it->value()) : std::nullopt;
+  return reserve_.CheckFollows(stored.hard_state, stored.checkpoint.index, last);
 }
 
 absl::Status RocksdbStorage::AddToLog(const Entry& entry, Persistent* out) {
@@ -517,16 +542,17 @@ absl::Status RocksdbStorage::Read(Index from, Index to,
 absl::Status RocksdbStorage::Write(const DiskWrite& write) {
   if (!write.hard_state && write.append.empty()) return absl::OkStatus();
   if (on_reserve_) {
-    if (reserve_.Append(write).ok()) return absl::OkStatus();
+    if (reserve_.Append(write, last_).ok()) return absl::OkStatus();
     SKIFF_RETURN_IF_ERROR(LeaveReserve());
   }
+  const Index last = last_;
   absl::Status status = WriteToDatabase(write);
   if (status.ok() || status != DiskFullError(dir_) || reserve_.capacity() == 0) return status;
   on_reserve_ = true;
   free_at_failure_ = FreeBytes(dir_);
   // The owner did not know that the disk is full, so this write may be of any kind.
   const bool small = BatchBytes(write) <= reserve_.capacity() / 16;
-  return small && reserve_.Append(write).ok() ? absl::OkStatus() : status;
+  return small && reserve_.Append(write, last).ok() ? absl::OkStatus() : status;
 }
 
 std::optional<double> RocksdbStorage::ReserveUse() const {
@@ -552,7 +578,7 @@ absl::Status RocksdbStorage::LeaveReserve() {
 
 // A crash before the reserve is cleared only makes the next start repeat the same write.
 absl::Status RocksdbStorage::MoveReserveToDatabase() {
-  if (read_only_) SKIFF_RETURN_IF_ERROR(OpenDatabase(/*read_only=*/false));
+  if (read_only_) SKIFF_RETURN_IF_ERROR(ReopenDatabase());
   DiskWrite write = reserve_.Contents();
   // After a restart, RocksDB may hold more entries than Load has counted.
   if (const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(rocksdb::ReadOptions(), log_));
@@ -588,6 +614,7 @@ absl::Status RocksdbStorage::WriteCheckpoint(const Checkpoint& checkpoint,
   const std::string path = absl::StrCat(dir_, "/rows.sst.new");
   SKIFF_RETURN_IF_ERROR(Retry([&] {
     MutexLock lock(&resume_mutex_);
+    if (read_only_) return rocksdb::Status::NoSpace();
     if (!resumed_) return IngestRows(db_.get(), rows_family_, path, first, rows);
     rocksdb::WriteBatch batch(BytesOf(rows));
     PutRow(rows_family_, first, &batch);
@@ -702,9 +729,11 @@ absl::Status RocksdbStorage::Retry(absl::FunctionRef<rocksdb::Status()> write) {
       result = Error(env_->PrepareLog());
       if (!result.ok()) continue;
       MutexLock lock(&resume_mutex_);
+      if (read_only_) return DiskFullError(dir_);
       resumed_ = true;
       result = Error(db_->Resume());
       if (!result.ok()) continue;
+      must_reopen_ = env_->LogHasFailed();
     }
     const rocksdb::Status ready = env_->PrepareLog();
     const rocksdb::Status status = ready.ok() ? write() : ready;
@@ -716,7 +745,10 @@ absl::Status RocksdbStorage::Retry(absl::FunctionRef<rocksdb::Status()> write) {
 }
 
 absl::Status RocksdbStorage::Commit(rocksdb::WriteBatch* batch) {
-  return Retry([&] { return SyncedWrite(batch); });
+  const auto write = [&] { return SyncedWrite(batch); };
+  if (absl::Status status = Retry(write); status.ok() || !must_reopen_) return status;
+  SKIFF_RETURN_IF_ERROR(ReopenDatabase());
+  return Retry(write);
 }
 
 rocksdb::Status RocksdbStorage::SyncedWrite(rocksdb::WriteBatch* batch) {

@@ -100,6 +100,8 @@ class RocksdbStorage final : public Storage {
 
   absl::Status OpenDatabase(bool read_only);
   void CloseDatabase();
+  absl::Status ReopenDatabase();
+  absl::Status CheckReserveIsCurrent(const Persistent& stored);
   absl::Status WriteToDatabase(const DiskWrite& write);
   absl::Status MoveReserveToDatabase();
   absl::Status AddToLog(const Entry& entry, Persistent* out);
@@ -135,6 +137,8 @@ class RocksdbStorage final : public Storage {
   // Keeps Read from seeing the database replaced, or entries move out of the reserve.
   mutable Mutex read_mutex_;
   std::atomic<bool> failed_ = false;  // The last write.
+  // RocksDB has resumed with a log that failed. Only ReopenDatabase starts another one.
+  std::atomic<bool> must_reopen_ = false;
   // RocksDB 7.8 stays stopped, in part, when it has resumed after an error: it aborts when it is to
   // take in a file, and its Flush waits for nothing. Writes to its log do what they say.
   Mutex resume_mutex_;
