@@ -17,7 +17,7 @@ for target in "$@"; do
     skiff | libskiff) ;;
     wheel) lists="$lists wheel" ;;
     dist) lists="$lists wheel dist" ;;
-    dist_check) lists="$lists wheel dist dist-check" ;;
+    dist_check | dist_host_check) lists="$lists wheel dist dist-check" ;;
     release) lists="$lists wheel dist release" ;;
     release_check) lists="$lists wheel dist dist-check release release-check" ;;
     stock_host*) lists="$lists wheel dist stock-host" product_only=0 ;;
