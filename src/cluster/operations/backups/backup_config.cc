@@ -1,6 +1,7 @@
 #include "cluster/operations/backups/backup_config.h"
 
 #include <cstdlib>
+#include <filesystem>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
@@ -24,7 +25,36 @@ absl::StatusOr<size_t> BackupNumber(const node::ConfigField& field, const char* 
   return field.Error(absl::StrCat("must be a number from ", least, " to ", most));
 }
 
+// Reads a profile of a file in the format of ~/.aws/credentials.
+absl::Status ReadS3CredentialsFile(const node::ConfigField& s3, S3Config* out) {
+  const node::ConfigField field = s3.Member("credentialsFile");
+  if (s3.Member("accessKeyID").present()) return field.Error("cannot be used with accessKeyID");
+  SKIFF_ASSIGN_OR_RETURN(const std::string path, field.Path());
+  SKIFF_ASSIGN_OR_RETURN(const std::string profile, s3.Member("profile").Text("default"));
+  SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadFileContents(path));
+  bool selected = false;
+  for (absl::string_view line : absl::StrSplit(absl::StripPrefix(text, "\xEF\xBB\xBF"), '\n')) {
+    line = absl::StripAsciiWhitespace(line);
+    if (absl::ConsumePrefix(&line, "[")) {
+      selected = absl::StripAsciiWhitespace(line.substr(0, line.find(']'))) == profile;
+    }
+    const size_t equals = line.find('=');
+    if (!selected || equals == line.npos) continue;
+    const std::string name =
+        absl::AsciiStrToLower(absl::StripAsciiWhitespace(line.substr(0, equals)));
+    const std::string value(absl::StripAsciiWhitespace(line.substr(equals + 1)));
+    if (name == "aws_access_key_id") out->access_key_id = value;
+    if (name == "aws_secret_access_key") out->secret_access_key = value;
+    if (name == "aws_session_token") out->session_token = value;
+  }
+  if (!out->access_key_id.empty() && !out->secret_access_key.empty()) return absl::OkStatus();
+  return field.Error(
+      absl::StrCat("needs aws_access_key_id and aws_secret_access_key under [", profile, "]"));
+}
+
 absl::Status ReadS3Credentials(const node::ConfigField& s3, S3Config* out) {
+  if (s3.Member("credentialsFile").present()) return ReadS3CredentialsFile(s3, out);
+  if (s3.Member("profile").present()) return s3.Member("profile").Error("needs credentialsFile");
   const bool in_file = s3.Member("accessKeyID").present();
   const auto read = [&](const char* name, const char* variable) {
     const char* const value = in_file ? nullptr : std::getenv(variable);
@@ -35,13 +65,14 @@ absl::Status ReadS3Credentials(const node::ConfigField& s3, S3Config* out) {
   SKIFF_ASSIGN_OR_RETURN(out->session_token, read("sessionToken", "AWS_SESSION_TOKEN"));
   if (!out->access_key_id.empty() && !out->secret_access_key.empty()) return absl::OkStatus();
   return s3.Error(
-      "needs accessKeyID and secretAccessKey, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+      "needs accessKeyID and secretAccessKey, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+      "credentialsFile");
 }
 
 absl::StatusOr<S3Config> ReadS3Config(const node::ConfigField& s3) {
-  SKIFF_RETURN_IF_ERROR(
-      s3.CheckKeys({"endpoint", "bucket", "prefix", "region", "accessKeyID", "secretAccessKey",
-                    "sessionToken", "caFile", "virtualHostedStyle", "partSizeMiB"}));
+  SKIFF_RETURN_IF_ERROR(s3.CheckKeys({"endpoint", "bucket", "prefix", "region", "accessKeyID",
+                                      "secretAccessKey", "sessionToken", "credentialsFile",
+                                      "profile", "caFile", "virtualHostedStyle", "partSizeMiB"}));
   S3Config out;
   SKIFF_ASSIGN_OR_RETURN(const std::string endpoint, s3.Member("endpoint").Text());
   out.endpoint = std::string(absl::StripSuffix(endpoint, "/"));
@@ -102,6 +133,9 @@ absl::StatusOr<BackupConfig> ParseBackupConfig(const std::string& path) {
   }
   if (root.Member("s3").present()) {
     SKIFF_ASSIGN_OR_RETURN(out.s3, ReadS3Config(root.Member("s3")));
+    if (std::error_code error; std::filesystem::is_regular_file(path, error)) {
+      out.s3.source_file = std::filesystem::absolute(path, error).string();
+    }
   } else {
     SKIFF_ASSIGN_OR_RETURN(out.directory, root.Member("directory").Path());
   }

@@ -21,6 +21,8 @@ struct S3Config {
   std::string access_key_id;
   std::string secret_access_key;
   std::string session_token;
+  // The configuration file, which is read again for renewed credentials. Empty if it is a pipe.
+  std::string source_file;
   std::string ca_pem;
   bool virtual_hosted = false;
   size_t part_bytes = 0;

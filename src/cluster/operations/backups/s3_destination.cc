@@ -1,72 +1,35 @@
-// Backups in S3-compatible storage. Requests are signed here with Signature Version 4, because
-// Debian 12's libcurl does not put the query string into its canonical form.
-#include <openssl/hmac.h>
-
+// Backups in S3-compatible storage.
 #include <algorithm>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
-#include "base/clock.h"
-#include "base/percent_encode.h"
 #include "base/status.h"
 #include "cluster/operations/backups/backup_manifest.h"
 #include "cluster/operations/backups/destination.h"
-#include "runtime/image/digest.h"
-#include "runtime/image/staging.h"
+#include "cluster/operations/backups/s3_client.h"
+#include "cluster/operations/backups/s3_response.h"
 
 namespace skiff::cluster {
 namespace {
 
-constexpr int kS3Attempts = 5;
 constexpr int kMostS3Parts = 10000;
-
-std::string S3Hmac(absl::string_view key, absl::string_view text) {
-  unsigned char out[32] = {};
-  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-       reinterpret_cast<const unsigned char*>(text.data()), text.size(), out, nullptr);
-  return {reinterpret_cast<const char*>(out), sizeof out};
-}
-
-std::string S3Hash(absl::string_view bytes) { return runtime::DigestHex(runtime::DigestOf(bytes)); }
-
-// Returns the text of each element of that name. S3's elements have no attributes below the root.
-std::vector<std::string> S3Elements(absl::string_view xml, absl::string_view name) {
-  const std::vector<absl::string_view> pieces = absl::StrSplit(xml, absl::StrCat("<", name, ">"));
-  std::vector<std::string> out;
-  for (size_t i = 1; i < pieces.size(); ++i) {
-    out.push_back(absl::StrReplaceAll(pieces[i].substr(0, pieces[i].find('<')),
-                                      {{"&amp;", "&"}, {"&lt;", "<"}, {"&gt;", ">"}}));
-  }
-  return out;
-}
-
-std::string S3Element(absl::string_view xml, absl::string_view name) {
-  const std::vector<std::string> all = S3Elements(xml, name);
-  return all.empty() ? "" : all.front();
-}
 
 class S3Destination final : public BackupDestination {
  public:
   S3Destination(S3Config config, http::Cancellation* cancellation)
-      : config_(std::move(config)), cancellation_(cancellation), http_(OptionsFor(config_)) {}
+      : config_(std::move(config)), client_(config_, cancellation) {}
 
   absl::Status Put(const std::string& key, const runtime::ByteSource& content) override {
     std::string upload;
-    absl::Status status = Upload(config_.prefix + key, content, &upload);
-    if (!status.ok() && !upload.empty()) {
-      Call("DELETE", config_.prefix + key, {{"uploadId", upload}}).IgnoreError();
-    }
+    absl::Status status = Upload(key, content, &upload);
+    if (!status.ok() && !upload.empty()) AbortUpload(config_.prefix + key, upload);
     return status;
   }
 
   absl::StatusOr<std::string> Read(const std::string& key, int64_t offset, size_t bytes) override {
     const std::string range =
         absl::StrCat("bytes=", offset, "-", offset + static_cast<int64_t>(bytes) - 1);
-    auto response = Call("GET", config_.prefix + key, {}, "", range);
+    auto response = client_.Call({.key = config_.prefix + key, .range = range});
     if (absl::IsOutOfRange(response.status())) return "";
     SKIFF_RETURN_IF_ERROR(response.status());
     if (response->status == 206 || (offset == 0 && response->body.size() <= bytes)) {
@@ -76,49 +39,49 @@ class S3Destination final : public BackupDestination {
   }
 
   absl::StatusOr<Folders> List() override {
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> keys, ListKeys(config_.prefix));
+    SKIFF_ASSIGN_OR_RETURN(const std::set<std::string> names, ListBackupNames());
     Folders out;
-    for (const std::string& key : keys) {
-      const std::vector<std::string> parts = absl::StrSplit(key.substr(config_.prefix.size()), '/');
-      if (parts.size() == 2 && BackupName::Parse(parts[0])) out[parts[0]].insert(parts[1]);
+    for (const std::string& name : names) {
+      const std::string folder = config_.prefix + name + "/";
+      SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> keys, ListNames(folder, ""));
+      for (const std::string& key : keys) {
+        if (key.find('/', folder.size()) == key.npos) out[name].insert(key.substr(folder.size()));
+      }
     }
     return out;
   }
 
   absl::Status Remove(const std::string& backup) override {
     const std::string folder = config_.prefix + backup + "/";
-    SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> keys, ListKeys(folder));
+    SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> keys, ListNames(folder, ""));
     std::partition(keys.begin(), keys.end(),
                    [&](const std::string& key) { return key == folder + kBackupManifestFile; });
     // A killed process leaves its upload open. The credentials need not permit this listing.
-    if (const auto open = Call("GET", "", {{"uploads", ""}, {"prefix", folder}}); open.ok()) {
+    const auto open = client_.Call({.query = {{"uploads", ""}, {"prefix", folder}}});
+    if (open.ok()) {
       const std::vector<std::string> names = S3Elements(open->body, "Key");
       const std::vector<std::string> ids = S3Elements(open->body, "UploadId");
       for (size_t i = 0; i < std::min(names.size(), ids.size()); ++i) {
-        if (!names[i].starts_with(folder)) continue;
-        Call("DELETE", names[i], {{"uploadId", ids[i]}}).IgnoreError();
+        if (names[i].starts_with(folder)) AbortUpload(names[i], ids[i]);
       }
     }
     for (const std::string& key : keys) {
-      const absl::Status deleted = Call("DELETE", key, {}).status();
+      const absl::Status deleted = client_.Call({.method = "DELETE", .key = key}).status();
       if (!absl::IsNotFound(deleted)) SKIFF_RETURN_IF_ERROR(deleted);
     }
     return absl::OkStatus();
   }
 
  private:
-  using Fields = std::map<std::string, std::string>;
-
-  static http::ClientOptions OptionsFor(const S3Config& config) {
-    http::ClientOptions options;
-    options.tls.ca_pem = config.ca_pem;
-    options.proxy_from_environment = true;
-    return options;
+  void AbortUpload(const std::string& key, const std::string& upload) {
+    client_.Call({.method = "DELETE", .key = key, .query = {{"uploadId", upload}}}).IgnoreError();
   }
 
   // Content that fits one part is stored by a single request.
-  absl::Status Upload(const std::string& key, const runtime::ByteSource& content,
+  absl::Status Upload(const std::string& file, const runtime::ByteSource& content,
                       std::string* upload) {
+    const std::string key = config_.prefix + file;
+    int64_t bytes = 0;
     std::string part;
     std::string parts_xml;
     absl::string_view rest;
@@ -132,118 +95,93 @@ class S3Destination final : public BackupDestination {
         SKIFF_ASSIGN_OR_RETURN(rest, content());
         ended = rest.empty();
       }
-      if (number == 1 && ended) return Call("PUT", key, {}, part).status();
+      if (number == 1 && ended) {
+        return client_.Call({.method = "PUT", .key = key, .body = part}).status();
+      }
       if (number > kMostS3Parts) {
         return absl::OutOfRangeError(key + " needs more than 10000 parts: raise s3.partSizeMiB");
       }
       if (number == 1) {
-        SKIFF_ASSIGN_OR_RETURN(const auto begun, Call("POST", key, {{"uploads", ""}}));
+        SKIFF_ASSIGN_OR_RETURN(const auto begun,
+                               client_.Call({.method = "POST",
+                                             .key = key,
+                                             .query = {{"uploads", ""}},
+                                             .result = "InitiateMultipartUploadResult"}));
         *upload = S3Element(begun.body, "UploadId");
         if (upload->empty()) return absl::UnavailableError("the S3 server sent no UploadId");
       }
-      const Fields query = {{"partNumber", absl::StrCat(number)}, {"uploadId", *upload}};
-      SKIFF_ASSIGN_OR_RETURN(const auto stored, Call("PUT", key, query, part));
+      const S3Fields query = {{"partNumber", absl::StrCat(number)}, {"uploadId", *upload}};
+      SKIFF_ASSIGN_OR_RETURN(
+          const auto stored,
+          client_.Call({.method = "PUT", .key = key, .query = query, .body = part}));
+      bytes += static_cast<int64_t>(part.size());
       absl::StrAppend(&parts_xml, "<Part><PartNumber>", number, "</PartNumber><ETag>",
                       stored.Header("ETag"), "</ETag></Part>");
     }
     parts_xml = "<CompleteMultipartUpload>" + parts_xml + "</CompleteMultipartUpload>";
-    SKIFF_ASSIGN_OR_RETURN(const auto done, Call("POST", key, {{"uploadId", *upload}}, parts_xml));
-    // This request can fail after its status 200 was sent.
-    if (absl::StrContains(done.body, "<CompleteMultipartUploadResult")) return absl::OkStatus();
-    return absl::UnavailableError(absl::StrCat("the S3 server did not complete the upload of ", key,
-                                               ": ", S3Element(done.body, "Message")));
+    const auto done = client_.Call({.method = "POST",
+                                    .key = key,
+                                    .query = {{"uploadId", *upload}},
+                                    .body = parts_xml,
+                                    .result = "CompleteMultipartUploadResult"});
+    if (!absl::IsNotFound(done.status())) return done.status();
+    // An attempt whose response was lost may have completed the upload. Keys are never reused, so
+    // an object of the right length is this one.
+    const absl::StatusOr<std::string> tail = Read(file, bytes - 1, 2);
+    return tail.ok() && tail->size() == 1 ? absl::OkStatus() : done.status();
   }
 
-  absl::StatusOr<std::vector<std::string>> ListKeys(const std::string& prefix) {
-    std::vector<std::string> keys;
-    for (Fields query = {{"list-type", "2"}, {"prefix", prefix}};;) {
-      SKIFF_ASSIGN_OR_RETURN(const auto page, Call("GET", "", query));
-      if (!absl::StrContains(page.body, "<ListBucketResult")) {
-        return absl::UnavailableError(config_.endpoint + " did not answer as an S3 server");
+  absl::StatusOr<std::set<std::string>> ListBackupNames() {
+    bool truncated = false;
+    SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> found,
+                           ListNames(config_.prefix, "/", &truncated));
+    if (truncated) {
+      // A backup's name begins with its year, which rules out most other objects of the folder.
+      for (const char* century : {"19", "20", "21"}) {
+        SKIFF_ASSIGN_OR_RETURN(const auto more, ListNames(config_.prefix + century, "/"));
+        found.insert(found.end(), more.begin(), more.end());
       }
-      for (std::string& key : S3Elements(page.body, "Key")) {
-        if (key.starts_with(prefix)) keys.push_back(std::move(key));
+    }
+    std::set<std::string> names;
+    for (const std::string& path : found) {
+      const size_t start = config_.prefix.size();
+      const std::string name = path.substr(start, path.find('/', start) - start);
+      if (BackupName::Parse(name)) names.insert(name);
+    }
+    return names;
+  }
+
+  // Returns the keys that begin with `prefix`, and with a `delimiter` the folders in place of their
+  // keys. If `truncated` is given, reads only the first page and sets whether there are more.
+  absl::StatusOr<std::vector<std::string>> ListNames(const std::string& prefix,
+                                                     const std::string& delimiter,
+                                                     bool* truncated = nullptr) {
+    // Without the encoding, a key may hold characters that XML 1.0 cannot represent.
+    S3Fields query = {{"list-type", "2"}, {"prefix", prefix}, {"encoding-type", "url"}};
+    if (!delimiter.empty()) query["delimiter"] = delimiter;
+    std::vector<std::string> names;
+    for (std::set<std::string> tokens;;) {
+      SKIFF_ASSIGN_OR_RETURN(const auto page,
+                             client_.Call({.query = query, .result = "ListBucketResult"}));
+      for (std::string& key : S3ListedNames(page.body, "Key")) {
+        if (key.starts_with(prefix)) names.push_back(std::move(key));
       }
-      if (S3Element(page.body, "IsTruncated") != "true") return keys;
+      for (std::string& folder : S3ListedNames(page.body, "Prefix")) {
+        if (folder.starts_with(prefix) && folder != prefix) names.push_back(std::move(folder));
+      }
+      const bool more = S3Element(page.body, "IsTruncated") == "true";
+      if (truncated != nullptr) *truncated = more;
+      if (truncated != nullptr || !more) return names;
       const std::string token = S3Element(page.body, "NextContinuationToken");
-      if (token.empty() || std::exchange(query["continuation-token"], token) == token) {
+      if (token.empty() || !tokens.insert(token).second) {
         return absl::UnavailableError("the S3 server's listing does not continue");
       }
+      query["continuation-token"] = token;
     }
-  }
-
-  http::ClientRequest Signed(const std::string& method, const std::string& key, const Fields& query,
-                             absl::string_view body) const {
-    const size_t host_at = config_.endpoint.find("//") + 2;
-    const std::string host =
-        (config_.virtual_hosted ? config_.bucket + "." : "") + config_.endpoint.substr(host_at);
-    const std::string path = absl::StrCat(config_.virtual_hosted ? "" : "/" + config_.bucket, "/",
-                                          PercentEncode(key, "-._~/"));
-    const std::string parameters = absl::StrJoin(query, "&", [](std::string* out, const auto& one) {
-      absl::StrAppend(out, one.first, "=", PercentEncode(one.second, "-._~"));
-    });
-    const std::string time =
-        absl::FormatTime("%Y%m%dT%H%M%SZ", SystemClock().Now(), absl::UTCTimeZone());
-    const std::string body_hash = S3Hash(body);
-    Fields headers = {{"host", host}, {"x-amz-content-sha256", body_hash}, {"x-amz-date", time}};
-    if (!config_.session_token.empty()) headers["x-amz-security-token"] = config_.session_token;
-    const std::string names =
-        absl::StrJoin(headers, ";", [](std::string* out, const auto& one) { *out += one.first; });
-    const std::string canonical = absl::StrCat(
-        method, "\n", path, "\n", parameters, "\n",
-        absl::StrJoin(headers, "\n", absl::PairFormatter(":")), "\n\n", names, "\n", body_hash);
-    const std::string scope = time.substr(0, 8) + "/" + config_.region + "/s3/aws4_request";
-    std::string secret = "AWS4" + config_.secret_access_key;
-    for (const absl::string_view step : absl::StrSplit(scope, '/')) secret = S3Hmac(secret, step);
-    const std::string signature = absl::BytesToHexString(S3Hmac(
-        secret, absl::StrCat("AWS4-HMAC-SHA256\n", time, "\n", scope, "\n", S3Hash(canonical))));
-    http::ClientRequest request;
-    request.method = method;
-    request.url = absl::StrCat(config_.endpoint.substr(0, host_at), host, path,
-                               parameters.empty() ? "" : "?", parameters);
-    request.headers = {headers.begin(), headers.end()};
-    request.headers.emplace_back(
-        "Authorization", absl::StrCat("AWS4-HMAC-SHA256 Credential=", config_.access_key_id, "/",
-                                      scope, ", SignedHeaders=", names, ", Signature=", signature));
-    request.borrowed_body = body;
-    // The upload counts as a stall, so it gets a second for each 16 KiB.
-    request.stall_timeout = absl::Seconds(60 + static_cast<int64_t>(body.size() >> 14));
-    request.max_body_bytes = 64 << 20;
-    return request;
-  }
-
-  // Repeats a request after a network error or a status that means "try again".
-  absl::StatusOr<http::ClientResponse> Call(const std::string& method, const std::string& key,
-                                            const Fields& query, absl::string_view body = "",
-                                            const std::string& range = "") {
-    for (int attempt = 1;; ++attempt) {
-      http::ClientRequest request = Signed(method, key, query, body);
-      if (!range.empty()) request.headers.emplace_back("Range", range);
-      auto response = http_.Do(std::move(request), {}, &cancellation_);
-      if (response.ok() && response->status / 100 == 2) return response;
-      const absl::Status error = response.ok() ? ErrorOf(*response) : response.status();
-      if (attempt == kS3Attempts ||
-          !(absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error)) ||
-          !cancellation_.Sleep(absl::Milliseconds(125 << attempt))) {
-        return Annotate(error,
-                        absl::StrCat(method, " ", config_.endpoint, "/", config_.bucket, "/", key));
-      }
-    }
-  }
-
-  static absl::Status ErrorOf(const http::ClientResponse& response) {
-    const int status = response.status;
-    const std::string text = absl::StrCat("status ", status, " ", S3Element(response.body, "Code"),
-                                          ": ", S3Element(response.body, "Message"));
-    if (status == 404) return absl::NotFoundError(text);
-    if (status == 416) return absl::OutOfRangeError(text);
-    if (status >= 500 || status == 429 || status == 408) return absl::UnavailableError(text);
-    return absl::FailedPreconditionError(text);
   }
 
   const S3Config config_;
-  http::Cancellation cancellation_;
-  http::Client http_;
+  S3Client client_;
 };
 
 }  // namespace
