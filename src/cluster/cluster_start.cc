@@ -9,6 +9,7 @@
 #include "cluster/harness/auto_advance.h"
 #include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
+#include "cluster/objects/await.h"
 #include "cluster/operations/backups/backups.h"
 #include "cluster/operations/manifests/manifest_directory.h"
 #include "cluster/option_checks.h"
@@ -115,10 +116,26 @@ absl::Status LocalCluster::OpenManifestDirectory() {
     return members.ok() && std::none_of(members->begin(), members->end(),
                                         [&](const MemberInfo& one) { return one.name == server; });
   };
-  SKIFF_ASSIGN_OR_RETURN(manifests_, manifests::ManifestDirectory::Open(
-                                         {options_.manifest_dir, home_->path(),
-                                          options_.member ? options_.member->name : "", has_left,
-                                          objects_.get(), &metrics_, Logger(sink_, "manifests")}));
+  // The request runs on the same thread as those of client().
+  const auto call_server = [this](const manifests::ServerRequest& request) {
+    const auto start = [&](client::Callback<bool> done) {
+      Executor::Task task = [this, request, done = std::move(done)]() mutable {
+        ControlPlane* plane = group_ != nullptr ? group_->AnyReachable() : control_plane_.get();
+        if (plane == nullptr) return std::move(done)(absl::UnavailableError("no member is up"));
+        if (virtual_time_ != nullptr) done = virtual_time_->Passing(std::move(done));
+        request(plane->server(), front_.get(), std::move(done));
+      };
+      if (paced_time_ != nullptr) return members_loop_->Post(std::move(task));
+      if (virtual_time_ != nullptr) return front_->Post(std::move(task));
+      std::move(task)();
+    };
+    return Await<bool>(front_.get(), start).status();
+  };
+  SKIFF_ASSIGN_OR_RETURN(
+      manifests_,
+      manifests::ManifestDirectory::Open(
+          {options_.manifest_dir, home_->path(), options_.member ? options_.member->name : "",
+           has_left, objects_.get(), call_server, &metrics_, Logger(sink_, "manifests")}));
   return absl::OkStatus();
 }
 

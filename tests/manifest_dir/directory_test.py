@@ -108,10 +108,13 @@ def applies_prunes_and_moves(cleanup):
     assert machine.maps()["stays"]["data"] == {"first": "new"}
     assert machine.exists("/apis/rbac.authorization.k8s.io/v1/clusterroles/reader")
     machine.await_event("Pruned", "a.yaml", "ConfigMap leaves")
+    assert "a.yaml: pruned ConfigMap leaves" in machine.log()
 
     for name in os.listdir(machine.files):
         path = machine.files / name
         shutil.rmtree(path) if path.is_dir() else path.unlink()
+    machine.await_event("ReadFailed", "no manifest is left", ".allow-empty")
+    (machine.files / ".allow-empty").touch()
     machine.await_maps()
     records = "/api/v1/namespaces/kube-system/configmaps?labelSelector=skiff.dev/manifest-record"
     eventually(lambda: machine.api.get(records)["items"], [])
@@ -162,6 +165,58 @@ def missing_directory_deletes_nothing(cleanup):
     machine.assert_unchanged(before)
     (machine.files / ".keep").touch()
     machine.await_maps()
+
+
+def directory_without_manifests_deletes_nothing(cleanup):
+    machine = Machine(cleanup)
+    machine.write("sub/a.yaml", config("one"))
+    before = machine.start().maps()
+    (machine.files / "sub/a.yaml").unlink()
+    for name in "README.md", ".keep", "comments.yaml":
+        machine.write(name, "# Nothing yet.\n")
+    machine.await_event("ReadFailed", "no manifest is left in the manifest directory")
+    machine.stop(signal.SIGKILL)
+    machine.start().assert_unchanged(before)
+
+
+def slow_clone_deletes_nothing(cleanup):
+    whole, part = Machine(cleanup), Machine(cleanup)
+    part.write("other.yaml", config("other"))
+    before = {}
+    for machine, clone in (whole, whole.files), (part, part.files / "app"):
+        machine.write("app/a.yaml", config("one"))
+        before[machine] = machine.start().maps()
+        shutil.rmtree(clone)
+        (clone / ".git/objects").mkdir(parents=True)
+        machine.await_event("ReadFailed", "no manifest is left")
+    part.assert_unchanged(before[part])
+    assert whole.maps() == before[whole]
+
+
+def slow_checkout_deletes_nothing(cleanup):
+    machine = Machine(cleanup)
+    machine.write("a.yaml", config("one"))
+    machine.write("b.yaml", config("two"))
+    before = machine.start().maps()
+    machine.write("../.git/index.lock")
+    (machine.files / "b.yaml").unlink()
+    machine.await_event("ReadFailed", "git is writing", "index.lock")
+    machine.assert_unchanged(before)
+    (machine.directory / ".git/index.lock").unlink()
+    machine.await_maps("one")
+
+
+def slow_copy_deletes_nothing(cleanup):
+    machine = Machine(cleanup)
+    machine.write("a.yaml", config("one"))
+    machine.write("z.yaml", config("two"))
+    before = machine.start().maps()
+    (machine.files / "z.yaml").unlink()
+    for size in range(PAST_PRUNE_DELAY * 5):
+        machine.write(".image.tar.Xq3fZ1", "x" * size)
+        time.sleep(0.2)
+    assert machine.maps() == before
+    machine.await_maps("one")
 
 
 def follows_swapped_links(cleanup):
@@ -284,6 +339,8 @@ def members_hold_different_files(cleanup):
     first.add_member(second)
     first.await_maps("shared", "of-first", "of-second")
     assert first.maps()["shared"]["data"]["first"] == "by hand"
+    for machine in first, second:
+        (machine.files / ".allow-empty").touch()
     (first.files / "a.yaml").unlink()
     first.await_maps("shared", "of-second")
     (second.files / "a.yaml").unlink()
@@ -327,7 +384,9 @@ def imports_images(cleanup):
 CASES = [applies_prunes_and_moves, incomplete_files_delete_nothing,
          missing_directory_deletes_nothing, follows_swapped_links, retries_until_dependencies_exist,
          keeps_data_and_objects_of_others, keeps_edits_across_restart_and_restore,
-         members_hold_different_files, first_declaration_wins, imports_images]
+         members_hold_different_files, first_declaration_wins, imports_images,
+         directory_without_manifests_deletes_nothing, slow_clone_deletes_nothing,
+         slow_checkout_deletes_nothing, slow_copy_deletes_nothing]
 
 
 def run_case(case):
@@ -335,12 +394,16 @@ def run_case(case):
         case(stack.callback)
 
 
+def run_cases(test, cases):
+    with concurrent.futures.ThreadPoolExecutor(len(cases)) as pool:
+        for case, result in [(case, pool.submit(run_case, case)) for case in cases]:
+            with test.subTest(case.__name__):
+                result.result()
+
+
 class ManifestDirectoryTest(unittest.TestCase):
     def test_cases(self):
-        with concurrent.futures.ThreadPoolExecutor(len(CASES)) as pool:
-            for case, result in [(case, pool.submit(run_case, case)) for case in CASES]:
-                with self.subTest(case.__name__):
-                    result.result()
+        run_cases(self, CASES)
 
 
 if __name__ == "__main__":

@@ -7,11 +7,14 @@
 
 #include <algorithm>
 #include <csignal>
+#include <filesystem>
 #include <initializer_list>
 #include <set>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "base/list_directory.h"
 #include "base/read_file.h"
 
@@ -52,12 +55,30 @@ bool IsOpenForWriting(int fd) {
   return false;
 }
 
+// rsync writes NAME as .NAME.XXXXXX.
+bool IsTransferName(const std::string& name) {
+  return (name[0] == '.' && name.size() > 8 && name[name.size() - 7] == '.') ||
+         HasExtension(name, {".part", ".partial", ".filepart"});
+}
+
+// A folder that is deleted and created again often gets the same inode, but not the same time.
+std::string BirthTime(const std::string& path) {
+  struct statx info;
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME, &info) != 0 ||
+      (info.stx_mask & STATX_BTIME) == 0)
+    return "";
+  return absl::StrCat("(", info.stx_btime.tv_sec, ".", info.stx_btime.tv_nsec, ")");
+}
+
 class DirectoryWalk {
  public:
   explicit DirectoryWalk(const std::string& root) : root_(root) {}
 
   DirectoryScan Run() && {
     Visit(".");
+    std::error_code error;
+    std::filesystem::path above = std::filesystem::canonical(root_, error);
+    while (above.has_relative_path() && !VisitRepository(above)) above = above.parent_path();
     return std::move(scan_);
   }
 
@@ -84,6 +105,20 @@ class DirectoryWalk {
     }
   }
 
+  // Returns whether the folder is the top of a git work tree.
+  bool VisitRepository(const std::filesystem::path& folder) {
+    std::filesystem::path git = folder / ".git";
+    struct stat info;
+    if (stat(git.c_str(), &info) != 0) return false;
+    if (S_ISREG(info.st_mode)) {  // A submodule or a linked work tree.
+      const std::string link = ReadFileContents(git.string()).value_or("");
+      git = folder / std::string(absl::StripAsciiWhitespace(absl::StripPrefix(link, "gitdir:")));
+    }
+    git /= "index.lock";
+    if (access(git.c_str(), F_OK) == 0) scan_.git_lock = git.string();
+    return true;
+  }
+
   void VisitFolder(const std::string& path, const std::string& full, ino_t inode) {
     struct stat index;
     if (path != "." && access((full + "/oci-layout").c_str(), F_OK) == 0) {
@@ -99,10 +134,16 @@ class DirectoryWalk {
     std::vector<std::string> names = ListDirectory(full, &listed);
     if (!listed.ok()) Fail(path, listed);
     std::erase(names, "lost+found");
-    scan_.folders[path] = {identity, names.empty()};
+    scan_.folders[path] = {identity + BirthTime(full),
+                           absl::c_linear_search(names, kAllowEmptyFile),
+                           names.size() == 1 && names[0] == ".keep", VisitRepository(full)};
     for (const std::string& name : names) {
-      if (name[0] == '.' || name[0] == '#') continue;
-      Visit(path == "." ? name : absl::StrCat(path, "/", name));
+      const std::string child = path == "." ? name : absl::StrCat(path, "/", name);
+      struct stat info;
+      if (IsTransferName(name) && stat(absl::StrCat(full, "/", name).c_str(), &info) == 0) {
+        scan_.transfers[child] = FileSignature(info);
+      }
+      if (name[0] != '.' && name[0] != '#') Visit(child);
     }
     ancestors_.erase(identity);
   }
@@ -129,14 +170,22 @@ std::string DirectoryScan::FoldersAbove(const std::string& path) const {
   return identities;
 }
 
-bool DirectoryScan::MayBeUnmounted(const std::string& path, const std::string& known) const {
+std::string DirectoryScan::EmptiedFolder(const std::string& path, const std::string& known,
+                                         const std::set<std::string>& remaining) const {
   for (std::string at = path; at != ".";) {
     at = ParentFolder(at);
-    if (const auto found = folders.find(at); found != folders.end()) {
-      return found->second.empty && !absl::StrContains(known, found->second.identity);
-    }
+    const auto found = folders.find(at);
+    if (found == folders.end()) continue;
+    const std::string prefix = at == "." ? "" : at + "/";
+    const auto next = remaining.lower_bound(prefix);
+    if (next != remaining.end() && next->starts_with(prefix)) break;
+    const Folder& folder = found->second;
+    const bool replaced = !absl::StrContains(known, folder.identity);
+    // Earlier releases told users to confirm a replaced, empty folder with .keep.
+    if (folder.allows_empty || (replaced && folder.only_keep)) break;
+    if (at == "." || replaced || folder.repository) return at;
   }
-  return true;
+  return "";
 }
 
 DirectoryScan ScanDirectory(const std::string& root) { return DirectoryWalk(root).Run(); }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/nodes/images.h"
+#include "cluster/operations/manifests/directory_status.h"
 #include "cluster/operations/manifests/sync_pass.h"
 
 namespace skiff::cluster::manifests {
@@ -76,12 +77,15 @@ void ManifestDirectory::Run() {
 void ManifestDirectory::Poll() {
   const DirectoryScan previous = std::exchange(scan_, ScanDirectory(options_.directory));
   const bool changed = files_.Update(scan_, previous) || scan_.errors != previous.errors ||
-                       scan_.folders != previous.folders;
+                       scan_.folders != previous.folders || scan_.git_lock != previous.git_lock;
   const absl::Duration now = SystemClock().Monotonic();
   if (changed) {
     changed_at_ = now;
     retry_delay_ = absl::ZeroDuration();
   }
+  // While one file is being copied, others may still be to come.
+  if (scan_.transfers != previous.transfers || scan_.archives != previous.archives)
+    changed_at_ = now;
   const bool new_archives =
       scan_.archives == previous.archives && scan_.archives != synced_archives_;
   if (new_archives) synced_archives_ = scan_.archives;
@@ -92,7 +96,8 @@ void ManifestDirectory::Poll() {
 
 void ManifestDirectory::Sync(const DirectoryScan& previous, bool quiet) {
   Problems problems = importer_.Import(scan_, previous);
-  SyncPass pass({options_.objects, &reporter_, options_.server, scan_, files_.files(),
+  ObjectApplier applier(options_.objects, options_.call_server);
+  SyncPass pass({options_.objects, &applier, &reporter_, options_.server, scan_, files_.files(),
                  options_.has_left, [this] { return Stopping(); }});
   const absl::Status status = pass.Apply();
   prune_waits_ = status.ok() && pass.CanPrune();
@@ -107,6 +112,10 @@ void ManifestDirectory::Sync(const DirectoryScan& previous, bool quiet) {
     problems["."] = {"ApplyFailed", absl::StrCat("cannot apply the directory: ", status.message())};
   }
   reporter_.SetProblems(problems);
+  const absl::Status published = PublishDirectoryStatus(options_, files_, problems);
+  if (std::exchange(status_published_, published.ok()) && !published.ok()) {
+    options_.log.Warning("cannot store the state of the directory: %s", published.message());
+  }
   retry_delay_ = problems.empty()
                      ? absl::ZeroDuration()
                      : std::clamp(2 * retry_delay_, kManifestScanInterval, kLongestManifestRetry);

@@ -14,6 +14,7 @@
 #include "base/thread.h"
 #include "cluster/operations/manifests/archive_importer.h"
 #include "cluster/operations/manifests/manifest_files.h"
+#include "cluster/operations/manifests/object_applier.h"
 
 namespace skiff::cluster::manifests {
 
@@ -24,6 +25,7 @@ struct ManifestDirectoryOptions {
   // Returns whether another server is known to have left the cluster. May block.
   std::function<bool(const std::string& server)> has_left;
   Objects* objects = nullptr;
+  ServerCaller call_server;
   Metrics* metrics = nullptr;
   Logger log;
 };
@@ -59,6 +61,7 @@ class ManifestDirectory {
   absl::Duration next_sync_;
   absl::Duration retry_delay_;
   bool prune_waits_ = false;
+  bool status_published_ = true;
 
   Mutex mutex_;
   CondVar changed_;

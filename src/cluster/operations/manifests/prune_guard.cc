@@ -111,7 +111,13 @@ absl::StatusOr<std::string> ReasonToKeep(Objects* objects, const ObjectId& id,
     }
     if (needed) return absl::StrCat("a file still holds ", other.ToString());
   }
-  if (policy == "with-data") return "";
+  return ReasonToKeepData(objects, id, live);
+}
+
+absl::StatusOr<std::string> ReasonToKeepData(Objects* objects, const ObjectId& id,
+                                             const api::Object& live) {
+  const auto policy = live.meta().annotations().find(kPruneAnnotation);
+  if (policy != live.meta().annotations().end() && policy->second == "with-data") return "";
   SKIFF_ASSIGN_OR_RETURN(const std::string data, DataDeletedWith(objects, id, live));
   if (data.empty()) return "";
   return absl::StrCat("deleting it would delete ", data, "; use `kubectl delete` if you want that");

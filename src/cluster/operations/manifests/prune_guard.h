@@ -25,4 +25,8 @@ absl::StatusOr<std::string> ReasonToKeep(Objects* objects, const ObjectId& id,
                                          const api::Object& live,
                                          const std::set<ObjectId>& declared);
 
+// The same, but considers only the stored data that would be deleted with `live`.
+absl::StatusOr<std::string> ReasonToKeepData(Objects* objects, const ObjectId& id,
+                                             const api::Object& live);
+
 }  // namespace skiff::cluster::manifests

@@ -29,9 +29,15 @@ void Reporter::Applied(const std::string& file, const std::string& object) {
   log_.Info("%s: applied %s", file, object);
 }
 
+void Reporter::Replaced(const std::string& file, const std::string& object) {
+  const std::string message = absl::StrCat("replacing ", object, ", whose document has changed");
+  log_.Warning("%s: %s", file, message);
+  RecordEvent(file, "Normal", "Replaced", message);
+}
+
 void Reporter::Pruned(const std::string& file, const std::string& object) {
   pruned_.Increment();
-  log_.Info("%s: pruned %s", file, object);
+  log_.Warning("%s: pruned %s", file, object);
   RecordEvent(file, "Normal", "Pruned", absl::StrCat("pruned ", object));
 }
 

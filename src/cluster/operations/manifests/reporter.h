@@ -27,6 +27,8 @@ class Reporter {
   Reporter(Objects* objects, std::string server, Logger log, Metrics* metrics);
 
   void Applied(const std::string& file, const std::string& object);
+  // Deletions are logged as warnings, which the default log level shows.
+  void Replaced(const std::string& file, const std::string& object);
   void Pruned(const std::string& file, const std::string& object);
   void Kept(const std::string& file, const std::string& object, const std::string& why);
   void Imported(const std::string& file, const std::string& images);

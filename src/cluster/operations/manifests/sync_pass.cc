@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "api/errors.h"
 #include "base/status.h"
 #include "cluster/objects/objects.h"
 #include "cluster/objects/three_way.h"
@@ -16,6 +17,8 @@ using api::JsonValue;
 
 // In place of the digest of a document that an earlier declaration overrides.
 constexpr char kOverriddenDigest[] = "overridden";
+// In place of the digest of a Job from just before its deletion until it is created again.
+constexpr char kReplacingDigest[] = "replacing";
 
 // Objects are applied in this order, and pruned in the reverse order. Webhooks come last because
 // they reject writes until their servers run.
@@ -35,13 +38,11 @@ std::string DocumentDigest(const Document& document, const api::ObjectPtr& live)
   return digest.substr(digest.size() - 32);
 }
 
-// The prune annotation stays out of the last applied configuration, so later applies keep it.
-absl::Status CreatePrunable(Objects* objects, const Document& document) {
-  SKIFF_ASSIGN_OR_RETURN(const JsonValue wanted, JsonValue::Parse(document.json));
-  JsonValue marked = WithLastApplied(wanted);
-  JsonValue& policy = marked.Member("metadata").Member("annotations").Member(kPruneAnnotation);
-  if (policy.is_null()) policy = JsonValue::String("true");
-  return objects->Create(marked.ToString(), "default").status();
+bool JobHasFinished(const api::Object& job) {
+  const auto& conditions = job.As<batchv1::Job>().status().conditions();
+  return std::any_of(conditions.begin(), conditions.end(), [](const auto& one) {
+    return (one.type() == "Complete" || one.type() == "Failed") && one.status() == "True";
+  });
 }
 
 }  // namespace
@@ -73,17 +74,40 @@ absl::Status SyncPass::Apply() {
     Fail(step.record->file, "ApplyFailed",
          absl::StrCat("cannot apply ", step.document->id.ToString(), ": ", status.message()));
   }
-  for (const auto& [name, record] : records_) {
-    if (record.entries.empty() || in_.scan.manifests.contains(record.file)) continue;
-    if (!in_.scan.errors.empty() || !in_.scan.MayBeUnmounted(record.file, record.folders)) continue;
-    all_read_ = false;
-    Fail(record.file, "ReadFailed",
-         "it is missing, and an empty directory has replaced the one that held it. Nothing is "
-         "pruned; mount the directory, or create a file such as .keep in it");
-  }
+  if (in_.scan.errors.empty()) CheckDirectoryComplete();
   leftovers_ = Leftovers();  // First, because a full disk refuses records but allows deletions.
   SaveRecords();
   return absl::OkStatus();
+}
+
+// Suspends pruning while files may be missing only because they have not arrived yet.
+void SyncPass::CheckDirectoryComplete() {
+  if (!in_.scan.git_lock.empty() && !Leftovers().empty()) {
+    all_read_ = false;
+    Fail(
+        ".", "ReadFailed",
+        absl::StrCat("nothing is pruned while git is writing files. If git is not running, delete ",
+                     in_.scan.git_lock));
+  }
+  std::set<std::string> manifests;  // Without those that are known to be empty.
+  for (const auto& [path, signature] : in_.scan.manifests) {
+    const auto file = in_.files.find(path);
+    if (file == in_.files.end() || !file->second.status.ok() || !file->second.documents.empty()) {
+      manifests.insert(path);
+    }
+  }
+  for (const auto& [name, record] : records_) {
+    if (record.entries.empty() || in_.scan.manifests.contains(record.file)) continue;
+    const std::string folder = in_.scan.EmptiedFolder(record.file, record.folders, manifests);
+    if (folder.empty()) continue;
+    all_read_ = false;
+    Fail(record.file, "ReadFailed",
+         absl::StrCat("it is missing, and no manifest is left in ",
+                      folder == "." ? "the manifest directory" : folder,
+                      ". Nothing is pruned, because an empty directory may be unmounted or still "
+                      "being filled. To prune, create the file ",
+                      kAllowEmptyFile, " in it"));
+  }
 }
 
 // A file takes over the record of the same path from a server that has left the cluster, as after a
@@ -159,16 +183,18 @@ absl::Status SyncPass::CheckComplete(const ManifestFile& file, const FileRecord&
     if (entry->digest == DocumentDigest(last, *live)) break;
     SKIFF_ASSIGN_OR_RETURN(JsonValue part, JsonValue::Parse(last.json));
     SKIFF_ASSIGN_OR_RETURN(const JsonValue current, JsonValue::Parse(*(*live)->Json()));
-    JsonValue whole = LastAppliedOf(current);
-    if (!whole.is_object() || whole.Find("metadata") == nullptr) continue;
-    if (!IsPartOf(part, whole, !file.ends_with_newline)) continue;
-    // An apply adds these to the configuration that it stores.
-    for (JsonValue* value : {&part, &whole}) {
-      JsonValue& meta = value->Member("metadata");
-      if (Key(entry->id) == Key(last.id)) meta.Erase("namespace");
-      if (meta.Member("annotations").entries().empty()) meta.Erase("annotations");
-    }
-    if (part == whole) break;
+    // Server-side apply keeps no copy of the document, so the object itself is compared.
+    const JsonValue whole =
+        DeclaredFields(IsAppliedServerSide(**live) ? current : LastAppliedOf(current));
+    if (whole.Find("metadata") == nullptr) continue;
+    const std::string name_space = Key(entry->id).name_space;
+    const bool same_object = Key(entry->id) == Key(last.id);
+    const bool namespace_fits =
+        last.id.name_space.empty() || name_space == Key(last.id).name_space ||
+        (!file.ends_with_newline && name_space.starts_with(last.id.name_space));
+    part = DeclaredFields(std::move(part));
+    if (!namespace_fits || !IsPartOf(part, whole, !file.ends_with_newline)) continue;
+    if (same_object && part == whole) break;
     return absl::FailedPreconditionError(
         absl::StrCat("it seems to be cut off within ", entry->id.ToString(),
                      ". If it is complete, end it with the line \"---\""));
@@ -255,23 +281,68 @@ absl::Status SyncPass::ApplyDocument(const Step& step) {
   const ObjectRef ref = document.id.Ref();
   absl::StatusOr<api::ObjectPtr> live = in_.objects->Get(ref);
   if (!live.ok() && !absl::IsNotFound(live.status())) return live.status();
+  const bool is_job = document.id.Is("batch", "Job");
   // A Job that was deleted, by its time to live for instance, must not run again.
-  if (live.ok() || document.id.Is("batch", "Job")) {
+  if (live.ok() || is_job) {
     const std::string digest = DocumentDigest(document, live.value_or(nullptr));
-    if (recorded.empty() && applied_elsewhere_.contains(digest)) recorded = digest;
+    const bool follows_others = recorded.empty() || (!live.ok() && recorded != kReplacingDigest);
+    if (follows_others && applied_elsewhere_.contains(digest)) recorded = digest;
     if (recorded == digest) return absl::OkStatus();
   }
-  if (live.ok()) {
-    SKIFF_RETURN_IF_ERROR(in_.objects->Apply(document.json, "default").status());
-  } else {
-    SKIFF_RETURN_IF_ERROR(CreatePrunable(in_.objects, document));
-    live = in_.objects->Get(ref);
-  }
+  SKIFF_ASSIGN_OR_RETURN(const JsonValue wanted, JsonValue::Parse(document.json));
+  SKIFF_RETURN_IF_ERROR(is_job && live.ok() ? ApplyToJob(step, wanted, *live)
+                                            : in_.applier->Apply(wanted, live.value_or(nullptr)));
+  if (!live.ok()) live = in_.objects->Get(ref);
   recorded = DocumentDigest(document, live.value_or(nullptr));
   in_.reporter->Applied(step.record->file, document.id.ToString());
   if (!document.id.Is("apiextensions.k8s.io", "CustomResourceDefinition")) return absl::OkStatus();
   // If this takes longer, the objects of the new kind fail and are retried.
   in_.objects->Wait(ref, "condition=Established", absl::Seconds(5)).IgnoreError();
+  return absl::OkStatus();
+}
+
+// A Job is replaced if it has finished, or if the change is one that the API does not allow.
+absl::Status SyncPass::ApplyToJob(const Step& step, const JsonValue& wanted,
+                                  const api::ObjectPtr& live) {
+  if (!live->meta().has_deletion_timestamp()) {
+    SKIFF_ASSIGN_OR_RETURN(const JsonValue current, JsonValue::Parse(*live->Json()));
+    const JsonValue last = DeclaredFields(LastAppliedOf(current));
+    // The digest also differs if keys were reordered, or another server has applied the change.
+    if (last == DeclaredFields(wanted)) return absl::OkStatus();
+    const bool managed = !step.record->entries[step.index].digest.empty() ||
+                         live->meta().annotations().contains(kPruneAnnotation);
+    if (!managed || !JobHasFinished(*live) || last.entries().empty()) {
+      absl::Status patched = in_.applier->Apply(wanted, live);
+      if (patched.ok() || !managed || api::ToMetaStatus(patched).reason() != "Invalid")
+        return patched;
+    }
+    SKIFF_RETURN_IF_ERROR(DeleteReplacedJob(step, wanted, *live));
+  }
+  const absl::Status gone = in_.objects->Wait(step.document->id.Ref(), "delete", absl::Seconds(2));
+  if (absl::IsDeadlineExceeded(gone)) {
+    return absl::UnavailableError("it is created once the previous Job and its pods are gone");
+  }
+  SKIFF_RETURN_IF_ERROR(gone);
+  return in_.applier->Apply(wanted, nullptr);
+}
+
+absl::Status SyncPass::DeleteReplacedJob(const Step& step, const JsonValue& wanted,
+                                         const api::Object& live) {
+  const ObjectId& id = step.document->id;
+  SKIFF_RETURN_IF_ERROR(in_.applier->CheckNewJob(wanted));
+  SKIFF_ASSIGN_OR_RETURN(const std::string reason, ReasonToKeepData(in_.objects, id, live));
+  if (!reason.empty()) return absl::FailedPreconditionError("it must be replaced, but " + reason);
+  // On a full disk this write fails, so the Job stays until its successor can be stored.
+  std::string& recorded = step.record->entries[step.index].digest;
+  const std::string former = std::exchange(recorded, kReplacingDigest);
+  if (absl::Status saved = SaveRecord(in_.objects, step.record); !saved.ok()) {
+    recorded = former;
+    return saved;
+  }
+  // Foreground deletion keeps the pods of the two Jobs from running at the same time.
+  SKIFF_RETURN_IF_ERROR(
+      in_.applier->Delete(live, JobHasFinished(live) ? "Background" : "Foreground"));
+  in_.reporter->Replaced(step.record->file, id.ToString());
   return absl::OkStatus();
 }
 

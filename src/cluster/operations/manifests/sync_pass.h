@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cluster/operations/manifests/file_record.h"
+#include "cluster/operations/manifests/object_applier.h"
 #include "cluster/operations/manifests/reporter.h"
 
 namespace skiff::cluster::manifests {
@@ -23,6 +24,7 @@ class SyncPass {
   // All of it outlives the pass.
   struct Inputs {
     Objects* objects;
+    ObjectApplier* applier;
     Reporter* reporter;
     const std::string& server;
     const DirectoryScan& scan;
@@ -61,6 +63,11 @@ class SyncPass {
   void Plan(const ManifestFile& file, FileRecord* record);
   void DropMovedEntries();
   absl::Status ApplyDocument(const Step& step);
+  absl::Status ApplyToJob(const Step& step, const api::JsonValue& wanted,
+                          const api::ObjectPtr& live);
+  absl::Status DeleteReplacedJob(const Step& step, const api::JsonValue& wanted,
+                                 const api::Object& live);
+  void CheckDirectoryComplete();
   std::vector<Leftover> Leftovers() const;
   absl::Status PruneObject(const std::string& file, const ObjectId& id,
                            const std::set<ObjectId>& declared);
