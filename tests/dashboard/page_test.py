@@ -6,7 +6,7 @@ import unittest
 import browser
 from browser import ENTER, ESCAPE, TAB, Browser
 from demo_cluster import DemoCluster
-from support.home import Home
+from support.home import Home, config_map
 from support.hosts import eventually
 
 MARKUP = "<img src=x onerror=alert(1)><b id=markup>bold</b>"
@@ -158,6 +158,7 @@ class SessionTest(BrowserTest):
         self.browser.see("^jane$", "#user")
         self.browser.see("in the namespace shop")
         self.browser.see("No permission", "#nodes-tile")
+        self.browser.see("No permission", "#backup-state")
         self.browser.see("do not have permission to read metrics")
         self.browser.go("workloads")
         self.browser.see("do not have permission to list statefulsets.*web shop Deployment Ready")
@@ -180,6 +181,30 @@ class SessionTest(BrowserTest):
             self.browser.click("a[href='#/members']")
             self.browser.see(r"^a \(this server\) Leader Active 127.0.0.1:2380", "tr")
             self.browser.see("^b Learner Unreachable 127.0.0.1:2381", "tr")
+
+    def test_the_overview_shows_backups_and_the_manifest_directory(self):
+        with Home() as home:
+            home.write("site/a.yaml", config_map("settings"))
+            home.dev("--manifest-dir", "site")
+            self.browser.open(home.start("dashboard").stdout.readline().strip())
+            self.browser.see("No backup has been recorded", "#backup-state")
+            self.browser.see("Applied .* 1 object in 1 file .*/site", "#manifest-state")
+            home.write("site/b.yaml", "{kind: Con")
+            self.browser.see("1 problem .* b.yaml: the file is not applied", "#manifest-state")
+
+            def store(name, data, **metadata):
+                state = json.loads(config_map(name, namespace="kube-system", **metadata))
+                home.ok("apply", "-f", "-", given=json.dumps(state | {"data": data}))
+
+            name = "20260101T030000.000Z-0c7f3c52.5a1d0e4b-a"
+            store("skiff-backup-status", {
+                "lastAttemptState": "failed", "lastAttemptTime": "2026-01-02T03:00:00Z",
+                "lastAttemptMessage": "connection refused", "lastBackupName": name,
+                "lastBackupTime": "2026-01-01T03:00:00Z"})
+            self.browser.see(f"Failed .* ago .* {name} connection refused", "#backup-state")
+            self.browser.capture("operations")
+            self.browser.run("const now = Date.now; Date.now = () => now() + 3600000")
+            self.browser.see("Not reporting", "#manifest-state")
 
     def test_both_addresses_of_a_dual_stack_pod_and_service_are_shown(self):
         metadata = {"name": "web", "namespace": "default", "uid": "1",

@@ -1,4 +1,4 @@
-// The first page: counts, usage, autoscalers, and what needs attention.
+// The first page: counts, backups, manifests, usage, autoscalers, and what needs attention.
 import { number, sum } from '../lib/format.js';
 import { podProblems } from '../lib/pod_problems.js';
 import { isFinished, podSummary } from '../lib/pods.js';
@@ -14,6 +14,7 @@ import { ageColumn, nameColumn, namespaceColumn, table } from '../ui/table.js';
 import { autoscalerCard, autoscalerStatus } from './autoscalers.js';
 import { eventTable } from './events.js';
 import { allocatable, nodeStatus } from './nodes.js';
+import { operationsCards } from './operations.js';
 
 const MAX_AUTOSCALERS = 2;
 
@@ -109,6 +110,7 @@ export function overviewPage() {
       ),
       tile('Autoscalers', 'autoscalers', [autoscalers], working, 'working'),
     ),
+    operationsCards(),
     graphs(nodes.items, active),
     autoscalers.items.slice(0, MAX_AUTOSCALERS).map(autoscalerCard),
     attentionCard(active),
