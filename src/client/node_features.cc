@@ -62,6 +62,19 @@ bool HasSizedClaim(const PodWithClaims& subject) {
   });
 }
 
+bool IsReadOnlyClaim(const PodWithClaims& subject, const corev1::Volume& volume) {
+  if (volume.volume_source().persistent_volume_claim().read_only()) return true;
+  const api::ObjectPtr claim =
+      subject.find(api::ResourceOf<corev1::PersistentVolumeClaim>(),
+                   subject.pod.metadata().namespace_(), api::ClaimNameOf(subject.pod, volume));
+  if (claim == nullptr) return false;
+  const api::ObjectPtr bound =
+      subject.find(api::ResourceOf<corev1::PersistentVolume>(), "",
+                   claim->As<corev1::PersistentVolumeClaim>().spec().volume_name());
+  return bound != nullptr &&
+         bound->As<corev1::PersistentVolume>().spec().persistent_volume_source().csi().read_only();
+}
+
 bool HasReadOnlyBlockClaim(const PodWithClaims& subject) {
   const corev1::PodSpec& spec = subject.pod.spec();
   return absl::c_any_of(spec.volumes(), [&](const corev1::Volume& volume) {
@@ -69,9 +82,9 @@ bool HasReadOnlyBlockClaim(const PodWithClaims& subject) {
       return absl::c_any_of(container.volume_devices(),
                             [&](const auto& device) { return device.name() == volume.name(); });
     };
-    return volume.volume_source().persistent_volume_claim().read_only() &&
-           (absl::c_any_of(spec.containers(), uses_as_device) ||
-            absl::c_any_of(spec.init_containers(), uses_as_device));
+    return (absl::c_any_of(spec.containers(), uses_as_device) ||
+            absl::c_any_of(spec.init_containers(), uses_as_device)) &&
+           IsReadOnlyClaim(subject, volume);
   });
 }
 

@@ -226,14 +226,34 @@ class Round {
       const bool ends_soon = client::IsRunPod(pod->meta()) &&
                              Typed(pod).status().phase() == "Running" &&
                              Deadline() <= observed_.listed_at;
-      return ends_soon || (!Typed(pod).spec().node_name().empty() &&
-                           pod->revision() <= observed_.listed_revision);
+      const auto& containers = Typed(pod).status().container_statuses();
+      const bool only_sidecars_run =
+          !containers.empty() &&
+          std::all_of(containers.begin(), containers.end(),
+                      [](const auto& each) { return each.state().has_terminated(); });
+      return ends_soon || only_sidecars_run ||
+             (!Typed(pod).spec().node_name().empty() &&
+              pod->revision() <= observed_.listed_revision);
     });
+  }
+
+  bool MetSuccessPolicyInTime() const {
+    if (!indexed_) return false;
+    IndexSet late;
+    for (const api::ObjectPtr& pod : pods_) {
+      if (Counts(pod) && HasSucceeded(Typed(pod)) && PodEndedAt(Typed(pod)) >= Deadline()) {
+        late.Add(IndexOf(pod));
+      }
+    }
+    IndexSet in_time = done_;
+    in_time.Remove(late);
+    return MatchSuccessPolicy(job_, in_time).has_value();
   }
 
   // The times at which the pods ended decide, and not the time at which they were reported.
   bool IsPastDeadline() {
     if (Find(job_, "Suspended") != nullptr) return false;
+    if (observed_.now >= Deadline() && MetSuccessPolicyInTime()) return false;
     if (CountEndedLate("Failed") + CountEndedLate("Succeeded") > 0) return true;
     if (observed_.now < Deadline()) {
       plan_.WakeAt(Deadline());

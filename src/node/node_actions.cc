@@ -150,7 +150,7 @@ void Node::StopContainer(const std::string& uid, const PodPlan& plan) {
         retry_on_failure);
   }
   stop.term_sent = loop_->clock().Now();
-  RunAction(uid, StopSignalCall(*pod, plan), retry_on_failure);
+  RunAction(uid, StopSignalCall(*pod, plan, shutdown_.Controls(*pod)), retry_on_failure);
 }
 
 // Runs beside the pod's other actions.

@@ -377,7 +377,7 @@ PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& 
   bool failed = false;
   if (IsTerminal(pod) || memory.eviction || memory.refusal || RefusalOf(pod) ||
       RunFailure(pod, state, memory, now) || DeadlineExceeded(pod, now) ||
-      IsFinished(pod, state, memory, &failed)) {
+      StoppedAtDeadline(pod, state) || IsFinished(pod, state, memory, &failed)) {
     // What still runs (sidecars, or all of it past its deadline) is stopped. The sandbox is given
     // up once the API has the whole story, for with it goes what the kernel knows.
     const bool release = IsTerminal(pod) && state && !memory.released;

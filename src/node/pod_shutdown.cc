@@ -38,6 +38,11 @@ bool FinishedByItself(const PodRecord& pod) {
           (!pod.memory.ending_since && IsFinished(typed, pod.state, pod.memory, &failed)));
 }
 
+bool AwaitsRelease(const PodRecord& pod) {
+  return pod.object != nullptr && !pod.object->meta().has_deletion_timestamp() && pod.state &&
+         pod.state->alive && !pod.memory.released && FinishedByItself(pod);
+}
+
 bool HasActionInProgress(const PodRecordPtr& pod) {
   return pod != nullptr && pod->busy && !pod->paused;
 }
@@ -127,10 +132,11 @@ bool PodShutdown::AdvanceMember(const std::string& uid, Member& member) {
     // An action that is in progress may be starting a container.
     if (pod != nullptr && (AnyRunning(pod->state) || HasActionInProgress(pod))) {
       if (now >= kill_at_) node_.workers.Sync(uid);
+      member.report_deadline = now + kLastStatusWait;
       return now > member.deadline + kShutdownSlack;
     }
-    const absl::Duration waited = now - (member.deadline - ShutdownGraceOf(pod));
-    if (pod != nullptr && pod->reporting.writing && waited < kLastStatusWait) return false;
+    member.report_deadline = std::min(member.report_deadline, now + kLastStatusWait);
+    if (pod != nullptr && AwaitsRelease(*pod) && now < member.report_deadline) return false;
     if (csi_ != nullptr) csi_->Release(uid);
     member = {Member::Step::kUnpublishing, now + kShutdownUnpublishWait};
   }

@@ -55,6 +55,7 @@ class PodShutdown {
     enum class Step { kStopping, kUnpublishing, kUnmounting };
     Step step = Step::kStopping;
     absl::Duration deadline;  // Of the step, by the monotonic clock.
+    absl::Duration report_deadline = absl::InfiniteDuration();  // Of a finished pod's last status.
   };
 
   void Poll();

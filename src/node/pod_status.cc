@@ -312,7 +312,8 @@ void SetPhase(const corev1::Pod& pod, const StatusInputs& inputs, bool works,
     out->set_phase("Failed");
     out->set_reason(refusal->reason);
     out->set_message(absl::StrCat("Pod was rejected: ", refusal->message));
-  } else if (DeadlineExceeded(pod, inputs.now) && DeadlineExceeded(pod, EndOfWork(pod, inputs))) {
+  } else if (StoppedAtDeadline(pod, inputs.state) ||
+             (DeadlineExceeded(pod, inputs.now) && DeadlineExceeded(pod, EndOfWork(pod, inputs)))) {
     out->set_phase("Failed");
     out->set_reason("DeadlineExceeded");
     out->set_message("Pod was active on the node longer than the specified deadline");

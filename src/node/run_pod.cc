@@ -56,10 +56,6 @@ std::optional<Refusal> InterruptionOf(const corev1::Pod& pod,
   for (const corev1::Container& container : pod.spec().containers()) {
     const runtime::ContainerState* found = FindContainer(state, container.name());
     const StopCause cause = found == nullptr ? StopCause::kNone : found->stop_cause;
-    if (cause == StopCause::kTimeLimit) {
-      return Refusal{"DeadlineExceeded",
-                     "Pod was active on the node longer than the specified deadline"};
-    }
     if (cause == StopCause::kHostShutdown) {
       return Refusal{client::kRunPodLostReason,
                      "the command was interrupted by the shutdown of its node"};
@@ -77,6 +73,16 @@ std::optional<Refusal> InterruptionOf(const corev1::Pod& pod,
                    "stops or reboots"};
   }
   return std::nullopt;
+}
+
+bool StoppedAtDeadline(const corev1::Pod& pod, const std::optional<runtime::PodState>& state) {
+  if (!state) return false;
+  for (const runtime::ContainerState& container : state->containers) {
+    if (container.stop_cause != runtime::StopCause::kTimeLimit) continue;
+    const ContainerPtr spec = FindSpec(pod, container.name);
+    if (spec != nullptr && spec->restart_policy() != "Always") return true;  // Not a sidecar.
+  }
+  return false;
 }
 
 bool IsPermanentPullError(const absl::Status& error) {

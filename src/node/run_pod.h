@@ -24,6 +24,9 @@ std::optional<Refusal> RunFailure(const corev1::Pod& pod,
 std::optional<Refusal> InterruptionOf(const corev1::Pod& pod,
                                       const std::optional<runtime::PodState>& state);
 
+// Returns whether the shim stopped the pod's work at a deadline, so that none of it starts again.
+bool StoppedAtDeadline(const corev1::Pod& pod, const std::optional<runtime::PodState>& state);
+
 // Returns whether a registry has answered that the image is absent, forbidden or unusable here.
 bool IsPermanentPullError(const absl::Status& error);
 

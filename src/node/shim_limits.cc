@@ -101,13 +101,18 @@ bool UpdateShimDeadline(const NodeContext& node, const std::string& uid, PodReco
   return true;
 }
 
-std::function<absl::Status()> StopSignalCall(const PodRecord& pod, const PodPlan& plan) {
+std::function<absl::Status()> StopSignalCall(const PodRecord& pod, const PodPlan& plan,
+                                             bool node_stops) {
   const auto& typed = pod.object->As<corev1::Pod>();
-  const bool limited = client::IsRunPod(typed.metadata()) ||
+  const bool is_run = client::IsRunPod(typed.metadata());
+  // A pod of `run` fails after any stop, and another one only after a shutdown.
+  const bool interrupts = node_stops && !is_run && typed.spec().restart_policy() != "Always";
+  const bool limited = is_run || interrupts ||
                        ShimDeadlineOf(typed, pod.reporting.start_time) < absl::InfiniteFuture();
-  const runtime::StopCause cause = pod.memory.eviction && !pod.memory.evicted_for_pressure
-                                       ? runtime::StopCause::kDiskLimit
-                                       : runtime::StopCause::kRequested;
+  auto cause = interrupts ? runtime::StopCause::kHostShutdown : runtime::StopCause::kRequested;
+  if (pod.memory.eviction && !pod.memory.evicted_for_pressure) {
+    cause = runtime::StopCause::kDiskLimit;
+  }
   return
       [limited, cause, runtime = pod.runtime, uid = typed.metadata().uid(), name = plan.container,
        grace = std::max(kLeastShimGrace, absl::Seconds(plan.grace_seconds)),

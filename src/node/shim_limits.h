@@ -22,6 +22,7 @@ bool UpdateShimDeadline(const NodeContext& node, const std::string& uid, PodReco
 
 // Returns the blocking call that sends a container its stop signal. If the shim has limits for the
 // pod, the shim sends it, so that the container gets it once and the exit record has the cause.
-std::function<absl::Status()> StopSignalCall(const PodRecord& pod, const PodPlan& plan);
+std::function<absl::Status()> StopSignalCall(const PodRecord& pod, const PodPlan& plan,
+                                             bool node_stops);
 
 }  // namespace skiff::node

@@ -68,6 +68,7 @@ class TreeWalk {
   // False: `root` is no directory, or directories were moved meanwhile, and not all was seen.
   bool Walk(const char* root) {
     UniqueFd at = OpenDir(AT_FDCWD, root);
+    if (!at.valid()) return false;
     const std::optional<FileFacts> top = Inspect(at.get(), "");
     if (!top.has_value()) return false;
     for (std::vector<Level> way = {Enter(at.get(), top->id)}; !way.empty();) {
@@ -86,6 +87,7 @@ class TreeWalk {
       way.pop_back();
       if (way.empty()) break;
       at = OpenDir(at.get(), "..");
+      if (!at.valid()) return false;
       const std::optional<FileFacts> parent = Inspect(at.get(), "");
       if (!parent.has_value() || parent->id != way.back().id) return false;
       Left(at.get(), way.back().below.back());
@@ -198,7 +200,11 @@ class Regrouping : public TreeWalk {
   // The root comes last, so that a root with the group means that every file has been tried.
   absl::Status Apply(const std::string& dir) {
     const std::string root = dir + "/.";  // The directory itself may be a symbolic link.
-    if (!Walk(root.c_str())) return absl::UnavailableError("cannot read all of " + dir);
+    if (!Walk(root.c_str())) {
+      const bool denied = errno == EACCES || errno == EPERM;  // As on NFS with root_squash.
+      return {denied ? absl::StatusCode::kPermissionDenied : absl::StatusCode::kUnavailable,
+              "cannot read all of " + dir};
+    }
     Change(AT_FDCWD, root.c_str());
     return first_;
   }

@@ -20,6 +20,8 @@ class LimitsTest(BackEndTest):
     def test_limits_hold_while_the_back_end_is_down(self):
         limit = {"activeDeadlineSeconds": 15}
         manifests = [self.manifest("job-late", TRAPS, job=limit),
+                     self.manifest("restarts", TRAPS.replace("exit 0", "exit 1"), job=limit,
+                                   pod={"restartPolicy": "OnFailure"}),
                      self.manifest("pod-late", TRAPS, pod=limit),
                      self.manifest("job-in-time", AWAITS_GO, job=limit),
                      self.manifest("pod-in-time", AWAITS_GO, pod=limit)]
@@ -37,7 +39,7 @@ class LimitsTest(BackEndTest):
             """)
         deadlines_passed = time.time() + 15
         (self.shared / "go").touch()
-        self.await_exits(10)
+        self.await_exits(11)
         time.sleep(max(0, deadlines_passed - time.time()))
         expected = {"disk": ("Evicted", 137, b"up\n"),
                     "run-ignores": ("RunTimeout", 137, b"up\nsignal\n"),
@@ -45,6 +47,7 @@ class LimitsTest(BackEndTest):
                     "traps": ("Timeout", 0, b"up\nstopped\n"),
                     "in-time": ("", 0, b"up\n"), "fails-in-time": ("ExitCode", 3, b"up\n"),
                     "job-late": ("Timeout", 0, b"up\nstopped\n"),
+                    "restarts": ("Timeout", 1, b"up\nstopped\n"),
                     "pod-late": ("RunTimeout", 0, b"up\nstopped\n"),
                     "job-in-time": ("", 0, b"up\n"), "pod-in-time": ("", 0, b"up\n")}
         with self.open() as cluster:

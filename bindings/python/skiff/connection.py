@@ -36,7 +36,8 @@ def _desired_state(item: Object) -> Object:
 
 def _log_error(error: errors.InvalidError) -> errors.SkiffError:
     """Returns the class that an embedded cluster raises; HTTP has 400 for all of these."""
-    if "waiting to start" in str(error) or "does not have a host assigned" in str(error):
+    if any(phrase in str(error) for phrase in
+           ("waiting to start", "does not have a host assigned", "its log went with its sandbox")):
         return errors.ConflictError(str(error), error.status)
     if "is not valid for pod" in str(error):
         return errors.NotFoundError(str(error), error.status)
