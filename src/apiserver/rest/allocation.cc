@@ -1,9 +1,12 @@
 // Server's allocations: cluster IPs and node ports that no service has.
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "api/time.h"
+#include "apiserver/rest/planner.h"
 #include "apiserver/rest/server.h"
 #include "apiserver/rest/service_network.h"
 
@@ -13,6 +16,8 @@ namespace {
 // Handed out but perhaps not written yet: more than can be on their way at once, and few enough
 // that most of either range stays free for those that come and go.
 constexpr size_t kRemembered = 512;
+// Enough that services which are made at the same time seldom meet in one.
+constexpr uint32_t kClaimLeases = 16;
 
 template <typename T>
 void Remember(T value, std::deque<T>* recent) {
@@ -89,6 +94,39 @@ absl::StatusOr<int32_t> Server::AllocateNodePort(const store::Snapshot& snapshot
   if (reused) return *reused;
   return absl::ResourceExhaustedError(
       absl::StrCat("every node port of ", network_.NodePortRange(), " is taken"));
+}
+
+// Two services that are planned at the same time, by one member or two, must not be stored with one
+// address or port: whoever claims it changes the same lease, and the second is planned anew
+// (docs/decisions/service-ip-allocation.md).
+void Planner::GuardClaims(const google::protobuf::Message& now,
+                          const google::protobuf::Message* old) {
+  if (now.GetDescriptor() != corev1::Service::descriptor()) return;
+  std::set<std::string> before;
+  if (old != nullptr) before = ClaimsOf(static_cast<const corev1::Service&>(*old));
+  std::set<uint32_t> leases;
+  for (const std::string& claim : ClaimsOf(static_cast<const corev1::Service&>(now))) {
+    uint32_t hash = 0;
+    for (const char c : claim) hash = hash * 31 + static_cast<unsigned char>(c);
+    if (!before.contains(claim)) leases.insert(hash % kClaimLeases);
+  }
+  for (const uint32_t number : leases) {
+    const std::string name = absl::StrCat("service-claims-", number);
+    const std::string key =
+        store::Key(api::ResourceOf<coordinationv1::Lease>(), "kube-system", name);
+    const api::ObjectPtr found = Find(key);
+    auto lease = found != nullptr ? found->CopyAs<coordinationv1::Lease>()
+                                  : std::make_unique<coordinationv1::Lease>();
+    if (found == nullptr) {
+      lease->mutable_metadata()->set_name(name);
+      lease->mutable_metadata()->set_namespace_("kube-system");
+      lease->mutable_metadata()->set_uid(env_.new_uid());
+      *lease->mutable_metadata()->mutable_creation_timestamp() = api::MakeTime(env_.now);
+    }
+    lease->mutable_spec()->set_lease_transitions(lease->spec().lease_transitions() + 1);
+    Put(key, found, std::move(lease));
+    outcomes_.pop_back();  // Nobody asked for it.
+  }
 }
 
 }  // namespace skiff::apiserver

@@ -32,8 +32,6 @@ namespace {
 constexpr size_t kMaxGeneratedBase = 58;
 constexpr int kSuffixLength = 5;
 constexpr int kMostDraws = 8;  // Of five thousand such names two are alike as often as not.
-// Enough that services which are made at the same time seldom meet in one.
-constexpr uint32_t kClaimLeases = 16;
 
 // A quota's status that somebody else than its controller has written: it stands until that one
 // comes to it.
@@ -530,39 +528,6 @@ absl::Status Planner::AddPart(api::MessagePtr object) {
   env_ = asked;
   if (status.ok()) outcomes_.pop_back();  // The client did not ask for it.
   return AwaitsWebhooks(status) ? status : absl::OkStatus();
-}
-
-// Two services that are planned at the same time, by one member or two, must not be stored with one
-// address or port: whoever claims it changes the same lease, and the second is planned anew
-// (docs/decisions/service-ip-allocation.md).
-void Planner::GuardClaims(const google::protobuf::Message& now,
-                          const google::protobuf::Message* old) {
-  if (now.GetDescriptor() != corev1::Service::descriptor()) return;
-  std::set<std::string> before;
-  if (old != nullptr) before = ClaimsOf(static_cast<const corev1::Service&>(*old));
-  std::set<uint32_t> leases;
-  for (const std::string& claim : ClaimsOf(static_cast<const corev1::Service&>(now))) {
-    uint32_t hash = 0;
-    for (const char c : claim) hash = hash * 31 + static_cast<unsigned char>(c);
-    if (!before.contains(claim)) leases.insert(hash % kClaimLeases);
-  }
-  for (const uint32_t number : leases) {
-    const std::string name = absl::StrCat("service-claims-", number);
-    const std::string key =
-        store::Key(api::ResourceOf<coordinationv1::Lease>(), "kube-system", name);
-    const api::ObjectPtr found = Find(key);
-    auto lease = found != nullptr ? found->CopyAs<coordinationv1::Lease>()
-                                  : std::make_unique<coordinationv1::Lease>();
-    if (found == nullptr) {
-      lease->mutable_metadata()->set_name(name);
-      lease->mutable_metadata()->set_namespace_("kube-system");
-      lease->mutable_metadata()->set_uid(env_.new_uid());
-      *lease->mutable_metadata()->mutable_creation_timestamp() = api::MakeTime(env_.now);
-    }
-    lease->mutable_spec()->set_lease_transitions(lease->spec().lease_transitions() + 1);
-    Put(key, found, std::move(lease));
-    outcomes_.pop_back();  // Nobody asked for it.
-  }
 }
 
 const api::ResourceInfo& Planner::Asked(const client::Write& write) const {
