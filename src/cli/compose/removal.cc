@@ -212,8 +212,10 @@ absl::Status Removal::DeleteVolumes(const std::map<std::string, std::string>& us
 }
 
 absl::Status Removal::Down(bool volumes) {
-  const absl::Status recorded = RecordVolumeNames();
-  if (!absl::IsPermissionDenied(recorded)) SKIFF_RETURN_IF_ERROR(recorded);
+  // A cluster whose disk is full rejects the patch, but still accepts the deletions.
+  if (const absl::Status recorded = RecordVolumeNames(); !recorded.ok()) {
+    std::cerr << "Warning: cannot record the names of the volumes: " << recorded.message() << "\n";
+  }
   for (const char* kind : kWorkloadKinds) SKIFF_RETURN_IF_ERROR(DeleteKind(kind, {}));
   // The pods keep their names and their isolation while they stop.
   SKIFF_RETURN_IF_ERROR(deployed_->AwaitNoPods(
