@@ -15,7 +15,8 @@ class ClaimTest(BackupCase):
         return skiff("backup", "restore-claim", "--data-dir", self.a.data, *words, code=code)
 
     def restore_db(self, code=0):
-        return self.restore_claim("default/db", "--kubeconfig", self.a.kubeconfig, code=code)
+        with self.host.entered():
+            return self.restore_claim("default/db", "--kubeconfig", self.a.kubeconfig, code=code)
 
     def delete(self, path):
         self.a.api.call("DELETE", path)
@@ -30,6 +31,9 @@ class ClaimTest(BackupCase):
         self.assertIn("default/other", self.restore_claim("typo", code=1))
         self.assertIn("pod db uses it", self.restore_db(code=1))
         self.assertIn("a pod has mounted it", self.restore_claim("db", code=1))
+        self.restore("trial")
+        skiff("backup", "restore-claim", "db", "--from", self.backups, "--data-dir",
+              self.directory / "trial")
         self.restore_claim("db", "--to", self.directory / "files")
         self.assertEqual((self.directory / "files/rows").read_text(), "good")
         self.assertIn("exists", self.restore_claim("db", "--to", other, code=1))

@@ -71,14 +71,17 @@ class CompletenessTest(BackupCase):
 
         self.load_small_image(b.data, "only-a:1", b"other")
         self.assertIn("only-a:1 of server b is not included", self.create(a))
+        with_more_images = list(self.listed())
         b.stop()
         worker.stop()
         a.api.call("POST", machines.PODS, machines.pod(
-            "app", "w", containers=[{"name": "c", "image": "only-w:1"}]))
+            "app", "", containers=[{"name": "c", "image": "only-w:1"}]))
         created = self.create(a)
         self.assertIn("loaded only on server b", created)
         self.assertIn("image only-w:1 is not included", created)
-        self.assertEqual(list(self.listed().values()), ["complete", "incomplete"])
+        self.create(a)
+        self.assertEqual(list(self.listed())[:-1], with_more_images)
+        self.assertEqual(list(self.listed().values()), ["complete", "incomplete", "incomplete"])
 
     def test_backups_of_release_2dbcdbce(self):
         """Both have a claim and an image. The second also has a hostPath PersistentVolume."""

@@ -6,7 +6,7 @@ import subprocess
 
 import support
 from backups.backup_case import BackupCase, skiff
-from support import eventually
+from support import eventually, machines
 
 FAILURES = 'skiff_backups_total{result="failure"}'
 
@@ -19,7 +19,7 @@ class DestinationTest(BackupCase):
         self.backups = self.disk / "skiff"
 
     def assert_not_mounted(self, server):
-        self.assertIn(f"{self.disk}, which is not mounted", self.create(server, code=1))
+        self.assertRegex(self.create(server, code=1), f"at {self.disk}/?, which is not mounted")
         self.assertEqual(list(self.disk.iterdir()), [])
 
     def test_a_disk_that_was_mounted_before(self):
@@ -73,7 +73,7 @@ class DestinationTest(BackupCase):
 
     def test_a_failed_scheduled_backup_is_repeated(self):
         # The last backup is years old, and the next scheduled time is half a day away.
-        hour = (datetime.datetime.now(datetime.timezone.utc).hour + 12) % 24
+        hour = (datetime.datetime.now(datetime.UTC).hour + 12) % 24
         self.configure(schedule=f"0 {hour} * * *", mountPoint=str(self.disk))
         server = self.server("--runtime", "fake").start()
         self.assert_not_mounted(server)
@@ -81,6 +81,11 @@ class DestinationTest(BackupCase):
         self.create(server)
         old, = self.backups.iterdir()
         old.rename(self.backups / f"2020{old.name[4:]}")
+        pod = machines.pod("db", "a-node-0")
+        pod["metadata"]["annotations"] = {"backup.skiff.dev/pre-hook": "true",
+                                          "backup.skiff.dev/hook-timeout": "invalid"}
+        server.api.call("POST", machines.PODS, pod)
+        eventually(lambda: server.api.phase("db"), "Running")
         subprocess.run(["mount", "-o", "remount,ro", self.disk], check=True)
         self.create(server, code=1)
         server.stop(signal.SIGKILL)
@@ -88,7 +93,11 @@ class DestinationTest(BackupCase):
         eventually(lambda: self.metric(server, FAILURES) > 0)
         self.assertIn("last backup failed", skiff("backup", "list", "--data-dir", server.data))
         subprocess.run(["mount", "-o", "remount,rw", self.disk], check=True)
-        eventually(lambda: list(self.listed().values()), ["complete"] * 2, interval=0.5)
+        eventually(lambda: "partial" in self.listed().values(), interval=0.5)
+        server.api.call("PATCH", f"{machines.PODS}/db", {"metadata": {"annotations": None}})
+        # The repetition replaces the partial backup.
+        eventually(lambda: list(self.listed().values()), ["complete"] * 2, interval=0.5,
+                   patience=120)
 
 
 if __name__ == "__main__":

@@ -26,7 +26,14 @@ class BackupImageWriter {
   absl::Status Write(const BackupInventory& inventory) {
     if (job_.images) {
       SKIFF_ASSIGN_OR_RETURN(const std::vector<ImageHolder> holders, FindImageHolders(job_));
-      for (const ImageHolder& holder : holders) SKIFF_RETURN_IF_ERROR(CopyImages(holder));
+      for (const ImageHolder& holder : holders) {
+        const size_t warnings = manifest_->warnings.size();
+        SKIFF_RETURN_IF_ERROR(CopyImages(holder));
+        // This server's own images must be readable.
+        if (&holder == holders.data() && manifest_->warnings.size() > warnings) {
+          return absl::DataLossError(manifest_->warnings.back());
+        }
+      }
     }
     for (const auto& [name, use] : inventory.images) CheckUse(name, use);
     return files_.Store("images.json", BackupTextSource(list_.ToString()));
@@ -103,11 +110,13 @@ class BackupImageWriter {
     if (use.never_pulled || reference.registry == runtime::kClusterRegistry) {
       return NoteMissing(name, "it cannot be pulled, and no machine that answered has loaded it");
     }
-    for (const auto& [worker, why] : unread_workers_) {
-      if (!use.nodes.contains(worker)) continue;
-      return NoteMissing(
-          name, absl::StrCat("it may be loaded only on worker ", worker, ": ", why.message()));
-    }
+    // An image that this server has pulled can be pulled again.
+    if (unread_workers_.empty() || local.ok()) return;
+    auto worker = std::ranges::find_if(
+        unread_workers_, [&](const auto& one) { return use.nodes.contains(one.first); });
+    if (worker == unread_workers_.end()) worker = unread_workers_.begin();
+    NoteMissing(name, absl::StrCat("it may be loaded only on worker ", worker->first, ": ",
+                                   worker->second.message()));
   }
 
   const BackupJob& job_;

@@ -32,6 +32,13 @@ constexpr absl::Duration kFirstBackupRetry = absl::Seconds(10);
 
 enum class BackupOutcome { kSucceeded, kNotBegun, kFailed, kPartial };
 
+// The attempts for one scheduled time, or the single one of `skiff backup create`.
+struct BackupAttempts {
+  BackupOutcome outcome = BackupOutcome::kNotBegun;  // Of the last one.
+  std::string written;                               // The name of the last backup.
+  std::map<BackupOutcome, int> counts;
+};
+
 // An attempt that has begun runs hooks and copies data, and a partial one also takes space, so
 // those are repeated less often. `failures` counts the earlier such outcomes since the scheduled
 // time.
@@ -49,11 +56,16 @@ absl::Duration BackupRetryDelay(BackupOutcome outcome, int failures) {
   }
 }
 
+int MissingImageCount(const std::map<std::string, int>& missing) {
+  return missing.contains("image") ? missing.at("image") : 0;
+}
+
 // Returns the backups that `made` supersedes. `own` is this origin's, the oldest first. A partial
-// backup never supersedes a successful one, nor one that has a volume which it lacks. While images
-// are missing, the newest backup that had all of them stays.
+// backup never supersedes a successful one, nor one that has a volume which it lacks. A backup that
+// lacks fewer images than all newer ones stays. `repeated` names the attempt that `made` repeats.
 std::vector<std::string> SupersededBackups(const std::vector<StoredBackup>& own,
-                                           const BackupManifest& made, size_t keep) {
+                                           const BackupManifest& made, size_t keep,
+                                           const std::string& repeated) {
   std::set<std::string> lacking;
   for (const BackupVolume& volume : made.volumes) {
     if (volume.state == "failed") lacking.insert(volume.file());
@@ -62,14 +74,19 @@ std::vector<std::string> SupersededBackups(const std::vector<StoredBackup>& own,
   // The new backup counts first, even if the clock was set back.
   size_t newer_complete = complete ? 1 : 0;
   size_t newer = 1;
-  bool needs_images = made.missing.contains("image");
+  int fewest_missing = MissingImageCount(made.missing);
   std::vector<std::string> out;
   for (auto it = own.rbegin(); it != own.rend(); ++it) {
     if (it->name == made.name) continue;
-    if (it->succeeded()) {
+    const auto is_in_made = [&](const auto& file) { return made.files.contains(file.first); };
+    if (it->name == repeated && (it->state == "partial" || (complete && it->succeeded())) &&
+        std::ranges::all_of(it->manifest.files, is_in_made)) {
+      out.push_back(it->name);
+    } else if (it->succeeded()) {
       ++newer;
-      const bool needed =
-          !it->manifest.missing.contains("image") && std::exchange(needs_images, false);
+      const int missing = MissingImageCount(it->manifest.missing);
+      const bool needed = missing < fewest_missing;
+      if (needed) fewest_missing = missing;
       if (++newer_complete > keep && complete && !needed) out.push_back(it->name);
     } else if (it->state == "partial" && ++newer > keep &&
                std::none_of(lacking.begin(), lacking.end(),
@@ -120,8 +137,8 @@ class ScheduledBackups final : public Backups {
   }
 
   absl::StatusOr<std::string> Create() override {
-    BackupOutcome outcome{};
-    return Attempt(&outcome);
+    BackupAttempts attempts;
+    return Attempt(&attempts);
   }
 
   std::string Describe() override {
@@ -142,13 +159,13 @@ class ScheduledBackups final : public Backups {
     open_ = open;
   }
 
-  absl::StatusOr<std::string> Attempt(BackupOutcome* outcome) {
+  absl::StatusOr<std::string> Attempt(BackupAttempts* attempts) {
     const MutexLock lock(&running_);
-    *outcome = BackupOutcome::kNotBegun;
+    attempts->outcome = BackupOutcome::kNotBegun;
     if (events_ == nullptr || stop_.cancelled()) {
       return absl::UnavailableError("the cluster is starting or stopping");
     }
-    const absl::StatusOr<BackupManifest> made = WriteAndPrune(outcome);
+    const absl::StatusOr<BackupManifest> made = WriteAndPrune(attempts);
     BackupStatus status = Status();
     status.RecordAttempt(made, clock_.Now());
     Count(status.failed() ? "failure" : "success").Increment();
@@ -277,7 +294,7 @@ class ScheduledBackups final : public Backups {
     return out;
   }
 
-  absl::StatusOr<BackupManifest> WriteAndPrune(BackupOutcome* outcome) {
+  absl::StatusOr<BackupManifest> WriteAndPrune(BackupAttempts* attempts) {
     SKIFF_RETURN_IF_ERROR(mount_.Check());
     SKIFF_RETURN_IF_ERROR(AwaitFreshState());
     const std::string previous = Status().last_backup;
@@ -297,7 +314,7 @@ class ScheduledBackups final : public Backups {
     const BackupName id{clock_.Now(), ClusterId(), origin_, member_};
     if (id.cluster.empty()) return absl::UnavailableError("namespace kube-system does not exist");
     const auto state = sources_.control_plane->store().snapshot();
-    *outcome = BackupOutcome::kFailed;
+    attempts->outcome = BackupOutcome::kFailed;
     absl::StatusOr<BackupManifest> made = WriteBackup(
         {sources_, *state, destination.get(), &stop_, home_, id, config_.images, mount_.Warning()});
     // The disk may have been unmounted between two files.
@@ -306,11 +323,18 @@ class ScheduledBackups final : public Backups {
       destination->Remove(id.Format()).IgnoreError();  // The next backup tries again.
       return made;
     }
-    *outcome = made->errors.empty() ? BackupOutcome::kSucceeded : BackupOutcome::kPartial;
+    const std::string repeated = std::exchange(attempts->written, made->name);
+    // Images that were not missing before may be on a machine that is restarting.
+    const int known_missing = repeated.empty() ? MissingImageCount(Status().missing) : 0;
+    attempts->outcome = made->errors.empty() && MissingImageCount(made->missing) <= known_missing
+                            ? BackupOutcome::kSucceeded
+                            : BackupOutcome::kPartial;
     if (const std::string absent = DescribeAbsentBackup(stored.own, previous); !absent.empty()) {
       made->warnings.push_back("the previous " + absent);
     }
-    for (const auto& name : SupersededBackups(stored.own, *made, config_.keep)) remove(name);
+    for (const auto& name : SupersededBackups(stored.own, *made, config_.keep, repeated)) {
+      remove(name);
+    }
     if (const auto& others = stored.of_other_origins; !others.empty()) {
       Report("BackupsNotPruned",
              absl::StrCat("backups from before a restore, or of another copy of this cluster, are "
@@ -389,7 +413,7 @@ class ScheduledBackups final : public Backups {
     bool led = false;
     absl::Time due;
     absl::Duration retry_at;
-    std::map<BackupOutcome, int> failures;
+    BackupAttempts attempts;
     // The nodes adopt their pods first.
     absl::Duration hooks_at = clock_.Monotonic() + absl::Seconds(3);
     while (stop_.Sleep(absl::Milliseconds(500))) {
@@ -410,10 +434,10 @@ class ScheduledBackups final : public Backups {
       const absl::Time now = clock_.Now();
       due = std::min(due, NextAfter(now));  // The clock may have been set back.
       if (now < due && clock_.Monotonic() < retry_at) continue;
-      if (now >= due) failures.clear();
-      BackupOutcome outcome{};
-      Attempt(&outcome).IgnoreError();  // It has been reported.
-      retry_at = clock_.Monotonic() + BackupRetryDelay(outcome, failures[outcome]++);
+      if (now >= due) attempts = {};
+      Attempt(&attempts).IgnoreError();  // It has been reported.
+      retry_at = clock_.Monotonic() +
+                 BackupRetryDelay(attempts.outcome, attempts.counts[attempts.outcome]++);
       if (clock_.Now() >= due) due = NextAfter(clock_.Now());
     }
   }

@@ -7,9 +7,9 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/clock.h"
 #include "base/list_directory.h"
 #include "base/read_file.h"
@@ -25,17 +25,35 @@
 namespace skiff::cluster {
 namespace {
 
+// A restored copy of the cluster has volumes of the same names, so the inodes are compared too.
+bool ProcessMountsVolume(const std::string& pid, const std::string& handle,
+                         const std::string& path) {
+  const std::string name = node::LocalPathDir("") + "/" + handle;
+  const std::string mounts = ReadFileContents("/proc/" + pid + "/mountinfo").value_or("");
+  for (const absl::string_view line : absl::StrSplit(mounts, '\n')) {
+    // The fourth field is the mounted directory, and the fifth the mount point (proc(5)).
+    const std::vector<std::string> fields = absl::StrSplit(line, ' ');
+    const size_t at = fields.size() < 5 ? std::string::npos : (fields[3] + "/").find(name + "/");
+    if (at == std::string::npos) continue;
+    struct stat own {};
+    struct stat mounted {};
+    if (stat((path + fields[3].substr(at + name.size())).c_str(), &own) != 0 ||
+        stat(absl::StrCat("/proc/", pid, "/root", fields[4]).c_str(), &mounted) != 0 ||
+        (own.st_dev == mounted.st_dev && own.st_ino == mounted.st_ino)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // Pods outlive their server, so the kernel is asked and not the API.
 absl::Status CheckVolumeUnused(const BackupVolume& volume, const std::string& path) {
   // The loop device of a sized volume holds a lock on the image.
   const UniqueFd image(
       volume.enforced_bytes > 0 ? open((path + "/disk.img").c_str(), O_RDONLY | O_CLOEXEC) : -1);
   bool used = image.valid() && flock(image.get(), LOCK_EX | LOCK_NB) != 0;
-  const std::string root = node::LocalPathDir("") + "/" + volume.handle;
   for (const std::string& pid : ListDirectory("/proc")) {
-    if (used || !absl::ascii_isdigit(pid[0])) continue;
-    const std::string mounts = ReadFileContents("/proc/" + pid + "/mountinfo").value_or("");
-    used = absl::StrContains(mounts, root + " ") || absl::StrContains(mounts, root + "/");
+    used = used || (absl::ascii_isdigit(pid[0]) && ProcessMountsVolume(pid, volume.handle, path));
   }
   if (!used) return absl::OkStatus();
   return absl::FailedPreconditionError(
