@@ -55,6 +55,18 @@ class KubeletPathsTest(DriverCase):
         self.assertEqual(self.api.get(f"{PODS}/early/log"), "disk\nram\n")
         self.delete_without_trace("early", uid)
 
+    def test_empty_dirs_of_isolated_pods(self):
+        script = "echo written > /data/file; sleep 1000"
+        mapped = consumer("mapped", {"emptyDir": {}}, script, hostUsers=False)
+        bounded = consumer("bounded", {"emptyDir": {}}, script)
+        bounded["metadata"]["annotations"] = {"skiff.dev/strict": "true"}
+        bounded["spec"]["containers"][0]["resources"] = {"limits": {"ephemeral-storage": "32Mi"}}
+        for pod in mapped, bounded:
+            uid = self.start(pod)
+            eventually((self.empty_dir(uid, "data") / "file").exists)
+            self.assertEqual(self.empty_dir(uid, "data").is_mount(), pod is bounded)
+            self.delete_without_trace(pod["metadata"]["name"], uid)
+
     def test_size_limit_still_holds(self):
         self.api.call("POST", PODS, consumer("big", {"emptyDir": {"sizeLimit": "1Mi"}},
                                              "head -c 2000000 /dev/zero > /data/file; sleep 1000"))
