@@ -36,6 +36,15 @@ bool WasAppliedUnsuspended(const api::JsonValue& last) {
   return last.Find("spec") != nullptr && !SaysSuspend(last);
 }
 
+// Admission takes the field from the manager whose manifest said true.
+api::FieldManagers OwnersOfSuspend(const metav1::ObjectMeta& job) {
+  auto owners = api::DecodeManagedFields(job.managed_fields()).value_or(api::FieldManagers());
+  std::erase_if(owners, [](const api::FieldManager& owner) {
+    return !owner.fields.Has({api::PathStep::Field("spec"), api::PathStep::Field("suspend")});
+  });
+  return owners;
+}
+
 }  // namespace
 
 void KeepAdmissionInPatch(const api::JsonValue& last, const api::JsonValue& live,
@@ -57,16 +66,10 @@ void KeepAdmissionInApply(const api::Object& live, const std::string& manager,
       JsonAtPath(*config, {"spec", "template"}) == nullptr) {
     return;
   }
-  const auto owners = api::DecodeManagedFields(live.meta().managed_fields());
-  if (!owners.ok()) return;
-  bool resumed_by_another = false;
-  for (const api::FieldManager& owner : *owners) {
-    if (!owner.fields.Has({api::PathStep::Field("spec"), api::PathStep::Field("suspend")}))
-      continue;
-    if (owner.applies && owner.name == manager) return;  // Its last manifest said false.
-    resumed_by_another = true;
-  }
-  if (resumed_by_another) config->Member("spec").Erase("suspend");
+  const api::FieldManagers owners = OwnersOfSuspend(live.meta());
+  const auto is_applier = [&](const auto& owner) { return owner.applies && owner.name == manager; };
+  if (!owners.empty() && absl::c_none_of(owners, is_applier))
+    config->Member("spec").Erase("suspend");
 }
 
 void KeepAdmissionInUpdate(const google::protobuf::Message& old, const std::string& manager,
@@ -86,6 +89,8 @@ void KeepAdmissionInUpdate(const google::protobuf::Message& old, const std::stri
   }
   if (before.spec().suspend() || !job->spec().suspend()) return;
   if (!is_manifest && !absl::c_linear_search(kApplyingManagers, manager)) return;
+  const auto is_writer = [&](const auto& owner) { return owner.name == manager; };
+  if (absl::c_any_of(OwnersOfSuspend(before.metadata()), is_writer)) return;
   const auto last = api::JsonValue::Parse(api::AnnotationValue(before.metadata(), kLastAppliedKey));
   if (!last.ok() || !WasAppliedUnsuspended(*last)) job->mutable_spec()->set_suspend(false);
 }

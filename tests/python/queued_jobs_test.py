@@ -59,10 +59,11 @@ class ClientTest(QueueCase):
         self.open(listen="127.0.0.1:0")
         self.remote = self.enterContext(skiff.connect(self.cluster.kubeconfig))
         self.cache = support.temporary_directory(self.addCleanup)
+        (self.cache / "config").write_text(self.cluster.kubeconfig)
 
     def command(self, *words):
         return lambda manifest: subprocess.run(
-            [*words, "--kubeconfig", self.cluster.kubeconfig, "-f", "-"], check=True,
+            [*words, "--kubeconfig", self.cache / "config", "-f", "-"], check=True,
             input=json.dumps(manifest).encode(), stdout=subprocess.DEVNULL)
 
     def kubectl(self, *words):
@@ -118,6 +119,16 @@ class ClientTest(QueueCase):
             apply(job(name, suspend=False))
             apply(job(name))
         self.assertEqual(self.admitted(), [])
+
+    def test_a_patch_by_helm_suspends_only_a_job_that_helm_had_not_suspended(self):
+        self.cluster.queue("q", max_running=2)
+        jobs = {"apiVersion": "v1", "kind": "List", "items": [job("a"), job("b", suspend=False)]}
+        self.kubectl("create", "--field-manager=helm")(jobs)
+        self.assertEqual(self.admitted(), ["a", "b"])
+        self.cluster.queue("q", max_running=0)
+        self.command("kubectl", "patch", "--field-manager=helm", "--cache-dir", self.cache,
+                     "-p", '{"spec": {"suspend": true}}')(jobs)
+        self.assertEqual(self.admitted(), ["a"])
 
     def test_a_timeout_names_the_queue_and_the_cause(self):
         self.cluster.apply(default_cpu("2"))
