@@ -20,6 +20,10 @@ void CustomDefinitionDefaults(apiextensionsv1::CustomResourceDefinition* definit
         spec->mutable_conversion()->mutable_webhook()->mutable_client_config()->mutable_service();
     if (!service->has_port()) service->set_port(443);
   }
+  if (const auto& webhook = spec->conversion().webhook();
+      !webhook.has_client_config() && webhook.conversion_review_versions().empty()) {
+    spec->mutable_conversion()->clear_webhook();
+  }
   if (!definition->status().stored_versions().empty()) return;
   for (const auto& version : spec->versions()) {
     if (!version.storage()) continue;

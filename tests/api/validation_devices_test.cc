@@ -52,7 +52,8 @@ TEST_CASE("AClaimRequestsDevicesOfAClass") {
        {OfRequests(R"({"name": "a", "exactly": {"deviceClassName": "c", "selectors": [{},
              {"cel": {"expression": ""}}]}})"),
         "spec.devices.requests[0].exactly.selectors[0].cel: Required value; "
-        "spec.devices.requests[0].exactly.selectors[1].cel.expression: Required value"},
+        "spec.devices.requests[0].exactly.selectors[1].cel.expression: Invalid value: \"\": "
+        "compilation failed: the expression is empty"},
        {OfRequests(R"({"name": "a", "exactly": {"deviceClassName": "c", "selectors": [
              {"cel": {"expression": ")" +
                    std::string(10241, 'x') + R"("}}]}})"),

@@ -1,8 +1,8 @@
 // The kinds that ask whether somebody may do something: SubjectAccessReview and those like it.
 #include "api/object.h"
+#include "api/same.h"
 #include "api/validation/kinds.h"
 #include "api/validation/validation.h"
-#include "google/protobuf/util/message_differencer.h"
 #include "k8s.io/api/authorization/v1/generated.pb.h"
 
 namespace skiff::api {
@@ -70,7 +70,7 @@ void CheckSubject(const authorizationv1::SubjectAccessReviewSpec& spec, ErrorLis
 void CheckNoMeta(metav1::ObjectMeta meta, absl::string_view detail, ErrorList* errors) {
   meta.clear_managed_fields();
   const metav1::ObjectMeta& none = metav1::ObjectMeta::default_instance();
-  if (!google::protobuf::util::MessageDifferencer::Equals(meta, none)) {
+  if (!LooksSame(meta, none)) {
     errors->Invalid(Path("metadata"), meta, detail);
   }
 }

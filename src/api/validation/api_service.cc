@@ -28,12 +28,14 @@ void CheckLocalService(const apiregistrationv1::APIServiceSpec& spec, ErrorList*
 
 void CheckApiService(const apiregistrationv1::APIService& service, ErrorList* errors) {
   const apiregistrationv1::APIServiceSpec& spec = service.spec();
-  const std::string& name = service.metadata().name();
   const std::string wanted = ApiServiceName(spec.group(), spec.version());
-  if (name != wanted && CheckPathSegment(name).empty()) {
-    errors->Invalid(Path("metadata.name"), name,
+  const auto check_name = [&](const char* field, const std::string& name) {
+    if (name.empty() || name == wanted || !CheckPathSegment(name).empty()) return;
+    errors->Invalid(Path(field), name,
                     absl::StrCat("must be `spec.version+\".\"+spec.group`: ", JsonString(wanted)));
-  }
+  };
+  check_name("metadata.generateName", service.metadata().generate_name());
+  check_name("metadata.name", service.metadata().name());
   if (spec.group().empty() && spec.version() != "v1") {
     errors->Required(Path("spec.group"),
                      "only v1 may have an empty group and it better be legacy kube");

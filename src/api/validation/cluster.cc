@@ -73,6 +73,11 @@ void CheckNode(const corev1::Node& node, ErrorList* errors) {
   CheckTaints(node.spec(), errors);
   CheckNodeResources(node.status().capacity(), Path("status.capacity"), errors);
   CheckNodeResources(node.status().allocatable(), Path("status.allocatable"), errors);
+  if (const auto& swap = node.status().node_info().swap();
+      swap.has_capacity() && swap.capacity() <= 0) {
+    errors->Invalid(Path("metadata.nodeSwapStatus.capacity"), swap.capacity(),
+                    "must be greater than zero");
+  }
   CheckPodCidrs(node.spec(), errors);
 }
 

@@ -1,6 +1,8 @@
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "api/int_or_string.h"
 #include "api/json_value.h"
 #include "api/same.h"
 #include "api/selector.h"
@@ -17,8 +19,14 @@ void CheckRollingUpdate(const appsv1::RollingUpdateDaemonSet& rolling, const Pat
   CheckIntOrPercent(rolling.max_surge(), surge, errors);
   CheckAtMostAll(rolling.max_unavailable(), unavailable, errors);
   CheckAtMostAll(rolling.max_surge(), surge, errors);
-  const bool replaces = !IsNothing(rolling.max_unavailable());
-  const bool surges = !IsNothing(rolling.max_surge());
+  // Text that is neither a percentage nor a number counts as zero.
+  const auto counts = [](const IntOrString& value) {
+    if (!IsString(value) || Percent(value).ok()) return !IsNothing(value);
+    int32_t number = 0;
+    return absl::SimpleAtoi(value.str_val(), &number) && number != 0;
+  };
+  const bool replaces = counts(rolling.max_unavailable());
+  const bool surges = counts(rolling.max_surge());
   if (replaces && surges) {
     errors->Invalid(surge, rolling.max_surge(), "may not be set when maxUnavailable is non-zero");
   } else if (!replaces && !surges) {

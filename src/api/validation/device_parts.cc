@@ -62,7 +62,7 @@ void CheckSelectors(const google::protobuf::RepeatedPtrField<resourcev1::DeviceS
     if (!selector.has_cel()) {
       errors->Required(at / "cel");
     } else if (selector.cel().expression().empty()) {
-      errors->Required(expression);
+      errors->Invalid(expression, "", "compilation failed: the expression is empty");
     } else if (selector.cel().expression().size() > kMaxExpression) {
       errors->TooLong(expression, kMaxExpression);
     }

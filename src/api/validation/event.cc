@@ -97,8 +97,9 @@ void CheckEvent(const corev1::Event& event, ErrorList* errors) {
 std::vector<FieldError> ValidateTimedEvent(const corev1::Event& now, const corev1::Event* old) {
   ErrorList errors;
   if (old == nullptr) {
-    errors.InvalidEach(Path("metadata.name"), now.metadata().name(),
-                       CheckDns1123Subdomain(now.metadata().name()));
+    const std::string& name = now.metadata().name();
+    if (!name.empty()) errors.InvalidEach(Path("metadata.name"), name, CheckDns1123Subdomain(name));
+    CheckKnownFinalizers(now.metadata(), &errors);
     CheckStrictly(now, &errors);
   } else {
     CheckKept(now, *old, &errors);

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "api/same.h"
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
 
@@ -178,6 +179,9 @@ void CheckTemplateMeta(const metav1::ObjectMeta& meta, const Path& path, ErrorLi
   for (const google::protobuf::FieldDescriptor* field : given) {
     const std::string& name = field->json_name();
     if (name == "annotations" || name == "labels") continue;
+    metav1::ObjectMeta without = meta;
+    without.GetReflection()->ClearField(&without, field);
+    if (LooksSame(meta, without)) continue;  // An empty value counts as absent.
     errors->Forbidden(path / (name == "uid" ? "uID" : name), "cannot be set");
   }
 }

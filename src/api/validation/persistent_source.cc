@@ -102,12 +102,18 @@ void CheckQuobyte(const Source& source, const Path& path, ErrorList* errors) {
   }
 }
 
+void CheckIscsiName(const std::string& name, const Path& path, ErrorList* errors) {
+  if (!absl::StartsWith(name, "iqn") && !absl::StartsWith(name, "eui") &&
+      !absl::StartsWith(name, "naa")) {
+    errors->Invalid(path, name, "must be valid format starting with iqn, eui, or naa");
+  }
+}
+
 void CheckIscsi(const Source& source, const Path& path, ErrorList* errors) {
   const corev1::ISCSIPersistentVolumeSource& iscsi = source.iscsi();
-  const std::string& name = iscsi.iqn();
-  if (!name.empty() && !absl::StartsWith(name, "iqn") && !absl::StartsWith(name, "eui") &&
-      !absl::StartsWith(name, "naa")) {
-    errors->Invalid(path / "iqn", name, "must be valid format starting with iqn, eui, or naa");
+  if (!iscsi.iqn().empty()) CheckIscsiName(iscsi.iqn(), path / "iqn", errors);
+  if (iscsi.has_initiator_name()) {
+    CheckIscsiName(iscsi.initiator_name(), path / "initiatorname", errors);
   }
   CheckRange(iscsi.lun(), 0, 255, path / "lun", errors);
   const bool authenticates = iscsi.chap_auth_discovery() || iscsi.chap_auth_session();
@@ -288,6 +294,7 @@ Source AsPersistent(const google::protobuf::Message& part, const char* member) {
   set("name",
       local.GetReflection()->GetString(local, local.GetDescriptor()->FindFieldByName("name")));
   set("namespace", "own");
+  if (out.has_iscsi()) set("name", "any");  // Only a persistent iSCSI volume must name its secret.
   return out;
 }
 

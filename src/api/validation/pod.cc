@@ -160,6 +160,20 @@ void CheckVariableFiles(const corev1::PodSpec& spec, const Path& path, ErrorList
   });
 }
 
+// A pod lacks an account only if the ServiceAccount admission plugin is off, as under envtest.
+void CheckTokensHaveAccount(const corev1::PodSpec& spec, const Path& path, ErrorList* errors) {
+  if (!spec.service_account_name().empty()) return;
+  for (int i = 0; i < spec.volumes_size(); ++i) {
+    const auto& sources = spec.volumes(i).volume_source().projected().sources();
+    for (int j = 0; j < sources.size(); ++j) {
+      if (!sources[j].has_service_account_token()) continue;
+      errors->Forbidden(
+          ((path / "volumes")[i] / "projected" / "sources")[j] / "serviceAccountToken",
+          "must not be specified when serviceAccountName is not set");
+    }
+  }
+}
+
 }  // namespace
 
 void CheckPodSpec(const corev1::PodSpec& spec, const metav1::ObjectMeta* pod, const Path& path,
@@ -232,6 +246,7 @@ void CheckPod(const corev1::Pod& pod, ErrorList* errors) {
   CheckPodAnnotations(pod.metadata().annotations(), pod.spec(), Path("metadata.annotations"),
                       errors);
   CheckPodSpec(pod.spec(), &pod.metadata(), path, errors);
+  CheckTokensHaveAccount(pod.spec(), path, errors);
   CheckProfilesAgree(pod.metadata().annotations(), pod.spec(), path, errors);
   if (!pod.spec().ephemeral_containers().empty()) {
     errors->Forbidden(path / "ephemeralContainers", "cannot be set on create");

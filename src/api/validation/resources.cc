@@ -64,7 +64,9 @@ bool AnyName(const ResourceList& list, Predicate fits) {
 
 void CheckPodResourceName(const std::string& name, const Path& path, ErrorList* errors) {
   if (name == "cpu" || name == "memory" || IsHugePages(name)) return;
-  errors->NotSupported(path, name, {"cpu", "hugepages-", "memory"});
+  const size_t known = errors->size();
+  CheckContainerResourceName(name, path, errors);
+  if (errors->size() == known) errors->NotSupported(path, name, {"cpu", "hugepages-", "memory"});
 }
 
 void CheckRequirements(const corev1::ResourceRequirements& resources, ResourceNameCheck check_name,

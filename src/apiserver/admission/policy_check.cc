@@ -49,7 +49,7 @@ void CheckNamedRules(
 }
 
 void CheckMatchResources(const MatchResources& match, const Path& path, ErrorList* errors) {
-  errors->OneOfRequired(path / "matchPolicy", match.match_policy(), {"Equivalent", "Exact"});
+  errors->OneOf(path / "matchPolicy", match.match_policy(), {"Equivalent", "Exact"});
   api::CheckLabelSelector(match.namespace_selector(), path / "namespaceSelector", errors);
   api::CheckLabelSelector(match.object_selector(), path / "objectSelector", errors);
   CheckNamedRules(match.resource_rules(), path / "resourceRules", errors);
@@ -159,7 +159,7 @@ void CheckAuditAnnotations(const CheckedPolicy& policy, const AdmissionPolicy& c
 template <typename Spec>
 void CheckSharedPolicyFields(const Spec& spec, const std::vector<NamedExpression>& variables,
                              const Path& path, ErrorList* errors) {
-  errors->OneOfRequired(path / "failurePolicy", spec.failure_policy(), {"Fail", "Ignore"});
+  errors->OneOf(path / "failurePolicy", spec.failure_policy(), {"Fail", "Ignore"});
   if (spec.has_param_kind()) CheckParamKind(spec.param_kind(), path / "paramKind", errors);
   if (!spec.has_match_constraints()) {
     errors->Required(path / "matchConstraints");

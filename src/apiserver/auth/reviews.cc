@@ -1,8 +1,11 @@
 #include "apiserver/auth/reviews.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "api/errors.h"
 #include "api/object.h"
+#include "api/selector.h"
 #include "api/types.h"
 #include "api/validation/validation.h"
 #include "base/status.h"
@@ -16,6 +19,32 @@ template <typename Review>
 absl::Status Check(const Review& review) {
   const std::vector<api::FieldError> errors = api::ValidateReview(review);
   return errors.empty() ? absl::OkStatus() : api::Invalid(api::ResourceOf<Review>(), "", errors);
+}
+
+// Names the selectors of a review that cannot be evaluated. Empty if there are none.
+std::string SelectorErrors(const authorizationv1::ResourceAttributes& about) {
+  std::vector<std::string> errors;
+  const auto check = [&errors](const char* name, bool parses, const auto& requirements,
+                               const auto& is_usable) {
+    const auto usable = absl::c_count_if(requirements, is_usable);
+    if (parses && usable == requirements.size()) return;
+    errors.push_back(absl::StrCat("spec.resourceAttributes.", name, usable > 0 ? " partially" : "",
+                                  " ignored due to parse error"));
+  };
+  const auto any_field = [](absl::string_view) { return true; };
+  const auto compares = [](const auto& one) {
+    return one.operator_() == "In" || one.operator_() == "NotIn";
+  };
+  const auto& fields = about.field_selector();
+  check("fieldSelector", api::FieldSelector::Parse(any_field, fields.raw_selector()).ok(),
+        fields.requirements(),
+        [&](const auto& one) { return compares(one) && one.values_size() == 1; });
+  const auto& labels = about.label_selector();
+  check("labelSelector", api::LabelSelector::Parse(labels.raw_selector()).ok(),
+        labels.requirements(), [&](const auto& one) {
+          return compares(one) || one.operator_() == "Exists" || one.operator_() == "DoesNotExist";
+        });
+  return absl::StrJoin(errors, "; ");
 }
 
 template <typename Spec>
@@ -42,6 +71,8 @@ void Decide(const Authorizer& authorizer, const User& user, const Spec& spec,
   status->set_allowed(decision.allowed());
   if (decision.kind == Decision::Kind::kDeny) status->set_denied(true);
   if (!decision.reason.empty()) status->set_reason(decision.reason);
+  const std::string errors = SelectorErrors(spec.resource_attributes());
+  if (!errors.empty()) status->set_evaluation_error(errors);
 }
 
 User SubjectOf(const authorizationv1::SubjectAccessReviewSpec& spec) {
@@ -121,6 +152,7 @@ absl::Status AnswerReview(const Authenticator& authenticator, const Authorizer& 
   }
   if (auto* self =
           google::protobuf::DynamicCastToGenerated<authenticationv1::SelfSubjectReview>(review)) {
+    self->Clear();
     CopyUser(user, self->mutable_status()->mutable_user_info());
     return absl::OkStatus();
   }

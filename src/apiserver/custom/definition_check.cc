@@ -146,7 +146,10 @@ const Schema* SchemaAt(const Schema& root, absl::string_view path) {
 }
 
 void CheckSelectable(const Version& version, const Path& path, ErrorList* errors) {
-  if (version.selectable_fields().empty() || !version.schema().has_open_apiv3_schema()) return;
+  if (version.selectable_fields().empty()) return;
+  if (!version.schema().has_open_apiv3_schema()) {
+    return errors->Invalid(path, "", "may only be set when validations.schema is included");
+  }
   const Schema::Ptr schema = CompileSchema(version.schema().open_apiv3_schema());
   std::set<std::string> seen;
   for (int i = 0; i < version.selectable_fields_size(); ++i) {
@@ -208,6 +211,15 @@ void CheckDeprecation(const Version& version, const Path& path, ErrorList* error
   }
 }
 
+bool HasSchemaKeyword(const apiextensionsv1::JSONSchemaProps& schema) {
+  const auto in_property = [](const auto& entry) { return HasSchemaKeyword(entry.second); };
+  return !schema.schema().empty() ||
+         std::any_of(schema.properties().begin(), schema.properties().end(), in_property) ||
+         (schema.has_items() && HasSchemaKeyword(schema.items().schema())) ||
+         (schema.has_additional_properties() &&
+          HasSchemaKeyword(schema.additional_properties().schema()));
+}
+
 void CheckVersions(const Spec& spec, const Definition* old, const Path& path, ErrorList* errors) {
   std::set<std::string> names;
   int stored = 0;
@@ -227,9 +239,13 @@ void CheckVersions(const Spec& spec, const Definition* old, const Path& path, Er
     if (!version.schema().has_open_apiv3_schema()) {
       errors->Required(at / "schema" / "openAPIV3Schema");
     } else if (first || !one_schema) {
+      const Path root = (one_schema ? path / "validation" : at / "schema") / "openAPIV3Schema";
       CheckSchema(version.schema().open_apiv3_schema(), version.subresources().has_status(),
-                  IsKnown(version, old),
-                  (one_schema ? path / "validation" : at / "schema") / "openAPIV3Schema", errors);
+                  IsKnown(version, old), root, errors);
+      // Earlier releases stored definitions with "$schema", and those can still be updated.
+      if (old == nullptr && HasSchemaKeyword(version.schema().open_apiv3_schema())) {
+        errors->Invalid(root, "", "OpenAPIV3Schema 'schema' is not supported");
+      }
     }
     if (first || !one_parts) {
       CheckParts(version, one_parts ? path / "subresources" : at / "subresources", errors);
@@ -244,6 +260,10 @@ void CheckVersions(const Spec& spec, const Definition* old, const Path& path, Er
   if (stored != 1) {
     errors->Invalid(path / "versions", spec.versions(),
                     "must have exactly one version marked as storage version");
+  }
+  // Kubernetes keeps the first version's name in a field of its own as well.
+  if (!spec.versions().empty() && !spec.versions(0).name().empty()) {
+    CheckLabelName(spec.versions(0).name(), path / "version", "", errors);
   }
 }
 
@@ -303,6 +323,7 @@ void CheckConversion(const Definition& now, const Definition* old, const Path& p
 void CheckStored(const Definition& definition, const Path& path, ErrorList* errors) {
   const auto& versions = definition.spec().versions();
   const auto& stored = definition.status().stored_versions();
+  if (stored.empty()) errors->Invalid(path, stored, "must have at least one stored version");
   for (int i = 0; i < stored.size(); ++i) {
     const std::string& name = stored.Get(i);
     const bool there = std::any_of(versions.begin(), versions.end(),
@@ -340,6 +361,16 @@ void CheckApproval(const Definition& definition, const Definition* old, ErrorLis
   }
 }
 
+void CheckDefinitionName(const Definition& definition, ErrorList* errors) {
+  const Spec& spec = definition.spec();
+  const auto check = [&](const char* field, const std::string& name) {
+    if (name.empty() || name == absl::StrCat(spec.names().plural(), ".", spec.group())) return;
+    errors->Invalid(Path(field), name, "must be spec.names.plural+\".\"+spec.group");
+  };
+  check("metadata.generateName", definition.metadata().generate_name());
+  check("metadata.name", definition.metadata().name());
+}
+
 void CheckUnchanged(const Definition& now, const Definition& old, const Path& path,
                     ErrorList* errors) {
   if (IsEstablished(old)) {
@@ -363,11 +394,7 @@ std::vector<api::FieldError> CheckDefinition(const google::protobuf::Message& ob
   const Spec& spec = now.spec();
   ErrorList errors;
   const Path path("spec");
-  if (old == nullptr &&
-      now.metadata().name() != absl::StrCat(spec.names().plural(), ".", spec.group())) {
-    errors.Invalid(Path("metadata.name"), now.metadata().name(),
-                   "must be spec.names.plural+\".\"+spec.group");
-  }
+  if (old == nullptr) CheckDefinitionName(now, &errors);
   CheckGroup(spec.group(), path / "group", &errors);
   errors.OneOfRequired(path / "scope", spec.scope(), {"Cluster", "Namespaced"});
   CheckVersions(spec, before, path, &errors);

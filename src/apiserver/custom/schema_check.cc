@@ -50,7 +50,7 @@ bool SaysTooMuchForStatus(const Source& root) {
 }
 
 void CheckRoot(const Source& root, bool status, const Path& path, ErrorList* errors) {
-  if (status && root.type() != "object") {
+  if (status && !root.type().empty() && root.type() != "object") {
     errors->Invalid(path / "type", root.type(),
                     "only \"object\" is allowed as the type at the root of the schema if the "
                     "status subresource is enabled");

@@ -7,6 +7,7 @@
 #include "api/codec.h"
 #include "api/errors.h"
 #include "api/json_value.h"
+#include "api/managed_fields.h"
 #include "api/time.h"
 #include "api/yaml_duplicates.h"
 #include "apiserver/auth/reviews.h"
@@ -168,6 +169,29 @@ BodyType BodyTypeOf(const api::ResourceInfo& resource, const std::string& subres
   return {resource.prototype, resource.api_version(), std::string(resource.kind)};
 }
 
+// A review is not stored, but its metadata is prepared like that of any new object.
+absl::Status PrepareReview(const api::ResourceInfo& resource, const std::string& name_space,
+                           const std::string& manager, absl::Time now,
+                           google::protobuf::Message* review) {
+  metav1::ObjectMeta* meta = api::MutableMetaOf(review);
+  if (resource.namespaced && !meta->namespace_().empty() && meta->namespace_() != name_space) {
+    return api::BadRequest(
+        "the namespace of the provided object does not match the namespace sent on the request");
+  }
+  if (!resource.namespaced) meta->clear_namespace_();
+  meta->clear_uid();
+  meta->clear_self_link();
+  meta->clear_creation_timestamp();
+  meta->clear_deletion_timestamp();
+  meta->clear_deletion_grace_period_seconds();
+  api::FieldWrite write;
+  write.manager = manager;
+  write.api_version = resource.api_version();
+  write.now = now;
+  api::RecordWrite(write, *resource.prototype, review);
+  return absl::OkStatus();
+}
+
 // What is answered and not kept has none.
 bool HasTable(const api::ResourceInfo& resource, const std::string& subresource) {
   return !IsReview(resource) && subresource != "eviction" && subresource != "token";
@@ -214,6 +238,9 @@ void ApiHandler::Create(const ExchangePtr& exchange, const Target& target) {
                             query->validation, &warnings, target.custom.get());
   if (!message.ok()) return SendError(*exchange, message.status());
   if (IsReview(*target.resource)) {
+    const absl::Status prepared = PrepareReview(*target.resource, target.name_space, query->manager,
+                                                loop_->clock().Now(), message->get());
+    if (!prepared.ok()) return SendError(*exchange, prepared);
     const absl::Status answered = AnswerReview(access_->authenticator, *access_->authorizer,
                                                *target.user, target.name_space, message->get());
     if (!answered.ok()) return SendError(*exchange, answered);

@@ -4,6 +4,7 @@
 #include "api/errors.h"
 #include "api/json_value.h"
 #include "api/pod_isolation.h"
+#include "api/validation/names.h"
 #include "apiserver/rest/planner.h"
 #include "base/status.h"
 
@@ -30,9 +31,6 @@ absl::Status Planner::Bind(client::Write&& write) {
     wanted.set_resource_version(binding.metadata().resource_version());
     TakePreconditions(wanted, &write);
   }
-  const std::string key = store::Key(resource, write.name_space, write.name);
-  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr old, Current(write, key));
-  const auto& pod = old->As<corev1::Pod>();
   const api::ResourceInfo& bindings = api::ResourceOf<corev1::Binding>();
   const std::string& target = binding.target().kind();
   if (!target.empty() && target != "Node") {
@@ -44,6 +42,14 @@ absl::Status Planner::Bind(client::Write&& write) {
     return api::Invalid(bindings, write.name,
                         {{api::FieldError::Kind::kRequired, "target.name", "", ""}});
   }
+  if (write.name.empty()) return api::BadRequest("Name parameter required.");
+  if (const auto faults = api::CheckPathSegment(write.name); !faults.empty()) {
+    return api::BadRequest(
+        absl::StrCat("Name parameter invalid: ", api::JsonString(write.name), ": ", faults[0]));
+  }
+  const std::string key = store::Key(resource, write.name_space, write.name);
+  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr old, Current(write, key));
+  const auto& pod = old->As<corev1::Pod>();
   if (pod.metadata().has_deletion_timestamp()) {
     return api::Conflict(
         resource, write.name,

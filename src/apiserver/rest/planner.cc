@@ -450,7 +450,7 @@ absl::Status Planner::Create(client::Write&& write) {
     return api::BadRequest(
         "the namespace of the provided object does not match the namespace sent on the request");
   }
-  const bool has_version = !meta->resource_version().empty() && meta->resource_version() != "0";
+  const std::string version = meta->resource_version();
   meta->clear_resource_version();
   ClearSystemFields(meta);
   AdmissionRequest request =
@@ -487,7 +487,10 @@ absl::Status Planner::Create(client::Write&& write) {
   SKIFF_RETURN_IF_ERROR(Verdict(resource, meta->name(), CheckNew(env_, *write.object)));
   Warn(*write.object, nullptr);
   SKIFF_RETURN_IF_ERROR(Check(*env_.plugins, request, write.object.get()));
-  if (has_version) {  // Whoever may not create it at all is told that first.
+  // Kubernetes checks the version only when it stores the object, and only if it is a number.
+  if (env_.dry_run) {
+    if (!version.empty()) meta->set_resource_version(version);
+  } else if (uint64_t number = 0; absl::SimpleAtoi(version, &number) && number != 0) {
     return api::BadRequest("resourceVersion should not be set on objects to be created");
   }
   const std::string key = store::Key(resource, request.name_space, request.name);

@@ -219,7 +219,8 @@ absl::Status CheckServiceClaims(const Env& env, const corev1::Service& service,
                                 const corev1::ServiceSpec& had) {
   const corev1::ServiceSpec& spec = service.spec();
   std::vector<api::FieldError> errors;
-  NodePorts ports = NodePortsOf(spec);
+  // Validation rejects any node port of a ClusterIP Service.
+  NodePorts ports = spec.type() == "ClusterIP" ? NodePorts() : NodePortsOf(spec);
   const NodePorts old_ports = NodePortsOf(had);
   std::erase_if(ports, [&](const auto& one) {
     return std::any_of(old_ports.begin(), old_ports.end(),

@@ -218,6 +218,14 @@ bool CountsChange(const Message& old, const Message& now) {
 // What comes by events.k8s.io is held to more than what comes as a core event.
 bool IsTimedEvent(const Env& env) { return env.written_as == &api::ResourceOf<eventsv1::Event>(); }
 
+// Validation uses the field's name in events.k8s.io, which differs in a core Event.
+void UseCoreEventNames(const Env& env, std::vector<api::FieldError>* errors) {
+  for (api::FieldError& error : *errors) {
+    if (error.field == "reportingController" && !IsTimedEvent(env))
+      error.field = "reportingComponent";
+  }
+}
+
 }  // namespace
 
 bool SameContent(const Message& a, const Message& b) {
@@ -243,6 +251,7 @@ void Complete(const Env& env, Message* object) {
 
 std::vector<api::FieldError> CheckNew(const Env& env, const Message& object) {
   std::vector<api::FieldError> errors = api::ValidateCreate(object);
+  UseCoreEventNames(env, &errors);
   if (IsTimedEvent(env)) {
     AppendErrors(api::ValidateTimedEvent(static_cast<const corev1::Event&>(object), nullptr),
                  &errors);
@@ -265,6 +274,7 @@ std::vector<api::FieldError> CheckChanged(const Env& env, const Message& now, co
                           static_cast<const corev1::Pod&>(old));
   }
   std::vector<api::FieldError> errors = api::ValidateUpdate(now, old);
+  UseCoreEventNames(env, &errors);
   if (IsTimedEvent(env)) {
     AppendErrors(api::ValidateTimedEvent(static_cast<const corev1::Event&>(now),
                                          &static_cast<const corev1::Event&>(old)),
@@ -338,7 +348,7 @@ void PrepareCreate(const Env& env, Message* object) {
   meta->clear_deletion_timestamp();
   meta->clear_deletion_grace_period_seconds();
   meta->clear_self_link();
-  meta->clear_generation();
+  if (meta->generation() == 0) meta->clear_generation();
   DropRepeatedOwners(env, meta);
   if (env.custom != nullptr) return PrepareCustomCreate(*env.custom, object);
   const auto* type = object->GetDescriptor();
