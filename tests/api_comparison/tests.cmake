@@ -1,0 +1,4 @@
+skiff_script_tests(api_comparison)
+# The comparison with a real kube-apiserver downloads that program, so it is a target.
+add_custom_target(api_comparison_suite DEPENDS skiff USES_TERMINAL
+  COMMAND sh ${CMAKE_CURRENT_LIST_DIR}/run_suite.sh ${CMAKE_BINARY_DIR})
