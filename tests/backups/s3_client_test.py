@@ -29,10 +29,11 @@ class S3ClientTest(HomeTest):
 
     def test_temporary_failures_are_retried(self):
         self.start()
-        for number in range(40):  # Enough for a snapshot of several parts.
-            self.home.ok("apply", "-f", "-", given=json.dumps({
-                "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": f"random-{number}"},
-                "binaryData": {"bytes": base64.b64encode(os.urandom(150_000)).decode()}}))
+        # These objects make a snapshot of several parts.
+        self.home.ok("apply", "-f", "-", given="\n".join(json.dumps({
+            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": f"random-{number}"},
+            "binaryData": {"bytes": base64.b64encode(os.urandom(150_000)).decode()}})
+            for number in range(40)))
 
         def succeed(perform):
             return perform()

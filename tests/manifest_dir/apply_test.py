@@ -46,28 +46,52 @@ def await_finished(machine):
 def objects_grow_and_shrink(cleanup):
     machine = Machine(cleanup)
     machine.write("a.yaml", config("one", first="1"))
-    machine.start().api.call("PATCH", f"{MAPS}/one", {"data": {"own": "by hand"}})
+    # The calls of a host program have this field manager.
+    machine.start().api.call("PATCH", f"{MAPS}/one?fieldManager=skiff", {"data": {"own": "by hand"}})
     for data in {"second": LARGE}, {"third": LARGE}, {"fourth": "4"}, {"fifth": "5"}:
         machine.write("a.yaml", config("one", **data))
         eventually(lambda: set(machine.maps()["one"]["data"]), {"own", *data}, interval=0.2)
         assert machine.maps()["one"]["metadata"]["annotations"] == {"skiff.dev/prune": "true"}
 
 
+def defaults_leave_with_their_fields(cleanup):
+    machine = Machine(cleanup)
+    path = "/apis/apps/v1/namespaces/default/deployments/web"
+
+    def write(**container):
+        labels = {"app": "web"}
+        machine.write("a.yaml", document("Deployment", "web", "apps/v1", spec={
+            "selector": {"matchLabels": labels}, "template": {
+                "metadata": {"labels": labels},
+                "spec": {"containers": [{"name": "main", "image": "app", **container}]}}}))
+
+    write(livenessProbe={"httpGet": {"port": 80}})
+    machine.start().api.call("PATCH", f"{path}?fieldManager=skiff", {"spec": {"replicas": 0}})
+    write(args=[LARGE])
+    eventually(lambda: "livenessProbe" not in str(machine.api.get(path)["spec"]), interval=0.2)
+    assert machine.api.get(path)["spec"]["replicas"] == 0
+
+
 def large_objects_are_applied_and_pruned(cleanup):
     machine = Machine(cleanup)
     crd = yaml.safe_load(WIDGET_CRD)
     crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"].update(
-        description=LARGE, properties={"text": {"type": "string"}})
+        description=LARGE, properties={"text": {"type": "string"}, "old": {"type": "string"}})
     widget = document("Widget", "one", "example.com/v1", text=LARGE)
     machine.write("crd.json", json.dumps(crd))
     machine.write("a.yaml", config("large", text=LARGE), widget)
+    machine.write("c.yaml", document("Widget", "grows", "example.com/v1", old="small"))
     machine.write("b.yaml", config("stays"))
     machine.start()
     eventually(lambda: machine.exists("/apis/example.com/v1/namespaces/default/widgets/one"))
+    grows = "/apis/example.com/v1/namespaces/default/widgets/grows"
+    eventually(lambda: machine.exists(grows))
+    machine.write("c.yaml", document("Widget", "grows", "example.com/v1", text=LARGE))
+    eventually(lambda: machine.api.get(grows).keys() & {"old", "text"}, {"text"}, interval=0.2)
     machine.write("a.yaml", config("large", text=LARGE)[:-100])
     machine.await_event("ReadFailed", "cut off")
     assert machine.maps()["large"]["data"]["text"] == LARGE
-    for name in "crd.json", "a.yaml":
+    for name in "crd.json", "a.yaml", "c.yaml":
         (machine.files / name).unlink()
     machine.await_maps("stays")
     eventually(lambda: not machine.exists(f"{CRDS}/widgets.example.com"))
@@ -138,7 +162,8 @@ def running_job_ends_before_its_successor_starts(cleanup):
 
 def jobs_of_others_and_owners_of_claims_stay(cleanup):
     machine = Machine(cleanup).start()
-    uid = machine.api.call("POST", JOBS, yaml.safe_load(job("app:1")))["metadata"]["uid"]
+    own = job("app:1", {"annotations": {"skiff.dev/prune": "false"}})
+    uid = machine.api.call("POST", JOBS, yaml.safe_load(own))["metadata"]["uid"]
     machine.write("a.yaml", job("app:2"))
     machine.await_event("ApplyFailed", "spec.template")
     owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "migrate", "uid": uid}
@@ -148,6 +173,24 @@ def jobs_of_others_and_owners_of_claims_stay(cleanup):
                      {"metadata": {"annotations": {"skiff.dev/prune": "true"}}})
     machine.await_event("ApplyFailed", "the claim results")
     assert job_uid(machine) == uid
+
+
+def servers_replace_a_job_once(cleanup):
+    first, second = Machine(cleanup, "first"), Machine(cleanup, "second")
+    first.write("a.yaml", job("app:2"))
+    second.write("a.yaml", job("app:1"))
+    uid = job_uid(first.start())
+    first.add_member(second)
+    first.await_event("ApplyFailed", "spec.template")
+    second.write("a.yaml", job("app:2"))
+    second.await_failing(0)
+    assert job_uid(first) == uid
+    first.write("a.yaml", job("app:3"))
+    uid = await_new_job(first, uid)
+    second.write("a.yaml", job("app:3"), document("Job", "next", "batch/v1",
+                                                  spec=yaml.safe_load(job("app"))["spec"]))
+    eventually(lambda: first.exists(f"{JOBS}/next"), interval=0.2)
+    assert job_uid(first) == uid
 
 
 def records_of_an_earlier_release_are_honoured(cleanup):
@@ -169,6 +212,7 @@ class ApplyTest(unittest.TestCase):
             exported_objects_are_applied, ports_may_share_a_number,
             finished_job_runs_again_only_after_a_change,
             running_job_ends_before_its_successor_starts, jobs_of_others_and_owners_of_claims_stay,
+            defaults_leave_with_their_fields, servers_replace_a_job_once,
             records_of_an_earlier_release_are_honoured])
 
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "api/codec.h"
 #include "api/custom_kind.h"
+#include "api/defaulting.h"
 #include "api/errors.h"
 #include "api/managed_fields.h"
 #include "apiserver/rest/server.h"
@@ -61,6 +62,35 @@ void MarkPrunable(JsonValue* document) {
   if (!annotations.is_object()) annotations = JsonValue::Object();
   JsonValue& own = annotations.Member(kPruneAnnotation);
   if (own.is_null()) own = JsonValue::String("true");
+}
+
+// Returns the fields that came from the last applied configuration or its defaults, and that nobody
+// has changed since. The stored owners cannot tell, because the host's calls have the same manager.
+absl::StatusOr<api::FieldSet> LastAppliedFields(const apiserver::PatchRequest& request,
+                                                const api::Object& live) {
+  const google::protobuf::Message& blank = *request.resource->prototype;
+  SKIFF_ASSIGN_OR_RETURN(const JsonValue current, JsonValue::Parse(*live.Json()));
+  const api::MessagePtr applied(blank.New());
+  const api::MessagePtr edited(blank.New());
+  SKIFF_RETURN_IF_ERROR(
+      api::DecodeJson(DeclaredFields(LastAppliedOf(current)).ToString(), applied.get()));
+  SKIFF_RETURN_IF_ERROR(api::DecodeJson(DeclaredFields(current).ToString(), edited.get()));
+  api::FieldWrite write{kServerSideManager, request.resource->api_version()};
+  if (request.custom != nullptr) {
+    write.custom_type = request.custom->merge_type;
+    request.custom->Complete(applied.get(), nullptr);
+  } else {
+    api::SetDefaults(applied.get());
+  }
+  api::RecordWrite(write, blank, applied.get());
+  write.manager = kClientSideManager;
+  api::RecordWrite(write, *applied, edited.get());
+  SKIFF_ASSIGN_OR_RETURN(const api::FieldManagers managers,
+                         api::DecodeManagedFields(api::MetaOf(*edited)->managed_fields()));
+  for (const api::FieldManager& manager : managers) {
+    if (manager.name == kServerSideManager) return manager.fields;
+  }
+  return api::FieldSet();
 }
 
 template <typename T>
@@ -177,15 +207,21 @@ absl::Status ObjectApplier::AdoptClientSideFields(apiserver::PatchRequest reques
   const api::FieldPath annotation = {PathStep::Field("metadata"), PathStep::Field("annotations"),
                                      PathStep::Field(kLastApplied)};
   api::FieldManager own{kServerSideManager, /*applies=*/true, request.resource->api_version()};
+  SKIFF_RETURN_IF_ERROR(
+      call_([&](apiserver::Server& server, Executor*, client::Callback<bool> done) {
+        request.custom = server.FindCustom(*request.resource);
+        std::move(done)(true);
+      }));
+  SKIFF_ASSIGN_OR_RETURN(own.fields, LastAppliedFields(request, live));
   own.fields.Insert(annotation);
   api::FieldManagers result;
   for (api::FieldManager& manager : managers) {
-    if (manager.name == kServerSideManager || manager.fields.Has(annotation)) {
+    if (manager.name == kServerSideManager) {
       own.fields = own.fields.Union(manager.fields);
-      own.api_version = manager.api_version;
-    } else {
-      result.push_back(std::move(manager));
+      continue;
     }
+    if (!manager.applies) manager.fields = manager.fields.Difference(own.fields);
+    if (!manager.fields.empty()) result.push_back(std::move(manager));
   }
   result.push_back(std::move(own));
   metav1::ObjectMeta meta;

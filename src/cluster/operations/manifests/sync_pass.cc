@@ -38,6 +38,12 @@ std::string DocumentDigest(const Document& document, const api::ObjectPtr& live)
   return digest.substr(digest.size() - 32);
 }
 
+bool IsMarkedPrunable(const api::Object& live) {
+  const auto policy = live.meta().annotations().find(kPruneAnnotation);
+  return policy != live.meta().annotations().end() &&
+         (policy->second == "true" || policy->second == "with-data");
+}
+
 bool JobHasFinished(const api::Object& job) {
   const auto& conditions = job.As<batchv1::Job>().status().conditions();
   return std::any_of(conditions.begin(), conditions.end(), [](const auto& one) {
@@ -285,8 +291,7 @@ absl::Status SyncPass::ApplyDocument(const Step& step) {
   // A Job that was deleted, by its time to live for instance, must not run again.
   if (live.ok() || is_job) {
     const std::string digest = DocumentDigest(document, live.value_or(nullptr));
-    const bool follows_others = recorded.empty() || (!live.ok() && recorded != kReplacingDigest);
-    if (follows_others && applied_elsewhere_.contains(digest)) recorded = digest;
+    if (recorded.empty() && applied_elsewhere_.contains(digest)) recorded = digest;
     if (recorded == digest) return absl::OkStatus();
   }
   SKIFF_ASSIGN_OR_RETURN(const JsonValue wanted, JsonValue::Parse(document.json));
@@ -309,8 +314,10 @@ absl::Status SyncPass::ApplyToJob(const Step& step, const JsonValue& wanted,
     const JsonValue last = DeclaredFields(LastAppliedOf(current));
     // The digest also differs if keys were reordered, or another server has applied the change.
     if (last == DeclaredFields(wanted)) return absl::OkStatus();
+    // A Job that this server has never applied may be a user's, or come from a newer file of
+    // another server.
     const bool managed = !step.record->entries[step.index].digest.empty() ||
-                         live->meta().annotations().contains(kPruneAnnotation);
+                         (others_.empty() && IsMarkedPrunable(*live));
     if (!managed || !JobHasFinished(*live) || last.entries().empty()) {
       absl::Status patched = in_.applier->Apply(wanted, live);
       if (patched.ok() || !managed || api::ToMetaStatus(patched).reason() != "Invalid")
