@@ -3,6 +3,7 @@
 #include "absl/strings/str_split.h"
 #include "api/codec.h"
 #include "api/errors.h"
+#include "base/exit_status.h"
 #include "capi/internal.h"
 #include "simdjson.h"
 
@@ -78,6 +79,7 @@ namespace {
 
 // Whatever a message quotes (a path, bytes of a manifest), it goes out as UTF-8.
 std::string Printable(absl::string_view text) {
+  if (DependenciesAreDestroyed()) return std::string(text);
   if (simdjson::validate_utf8(text.data(), text.size())) return std::string(text);
   std::string out(text);
   for (char& c : out) {
@@ -127,6 +129,7 @@ char* CopyOut(absl::string_view text) {
 }
 
 absl::Status Check(std::initializer_list<Argument> arguments) {
+  if (DependenciesAreDestroyed()) return CheckDependenciesExist();
   for (const Argument& argument : arguments) {
     if (argument.value == nullptr) {
       if (argument.form == Argument::Form::kOptionalText) continue;

@@ -25,6 +25,12 @@
 namespace skiff::api {
 namespace {
 
+// simdjson creates static objects at its first use. Created now, they outlive the host's exit
+// handlers (base/exit_pause.h).
+__attribute__((constructor(101))) void CreateSimdjsonStatics() {
+  [[maybe_unused]] const bool valid = simdjson::validate_utf8("", 0);
+}
+
 namespace dom = simdjson::dom;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "base/exit_status.h"
 
 // NOLINTBEGIN(readability-identifier-naming): the linker and the C++ ABI define these names.
 extern "C" {
@@ -45,6 +46,8 @@ struct ExitState {
 };
 
 ExitState* exit_state = nullptr;  // Never destroyed. A forked child has a new one.
+bool has_shared_dependencies = false;
+std::atomic<bool> dependencies_destroyed = false;
 thread_local bool has_active_work = false;
 thread_local bool is_exiting_thread = false;
 
@@ -56,6 +59,8 @@ bool TryWakeLoopsForExit() {
 }
 
 void BeginExitPause() {
+  if (!has_shared_dependencies) return;
+  dependencies_destroyed = true;
   is_exiting_thread = true;
   if (exit_state->paused.exchange(true)) return;
   bool woken = false;
@@ -68,9 +73,14 @@ void BeginExitPause() {
 
 // Exit handlers run in reverse order. This one is registered after the destructors of Skiff's
 // dependencies, and before every handler that the host registers once Skiff is loaded.
+// Constructors of priority 101 create the dependencies' lazily initialized objects before it.
 __attribute__((constructor(102))) void InstallExitPause() {
   exit_state = new ExitState();
   pthread_atfork(nullptr, nullptr, [] { exit_state = new ExitState(); });
+  Dl_info own{}, dependency{};
+  has_shared_dependencies = dladdr(&exit_state, &own) != 0 &&
+                            dladdr(uv_version_string(), &dependency) != 0 &&
+                            own.dli_fbase != dependency.dli_fbase;
   // A direct call would reach __wrap___cxa_atexit.
   const auto add =
       reinterpret_cast<decltype(&__wrap___cxa_atexit)>(dlsym(RTLD_DEFAULT, "__cxa_atexit"));
@@ -78,6 +88,15 @@ __attribute__((constructor(102))) void InstallExitPause() {
 }
 
 }  // namespace
+
+bool DependenciesAreDestroyed() { return dependencies_destroyed; }
+
+absl::Status CheckDependenciesExist() {
+  if (!dependencies_destroyed) return absl::OkStatus();
+  return absl::UnavailableError(
+      "the process is exiting and has destroyed libraries that Skiff needs: register this exit "
+      "handler after loading Skiff and after the first use of OpenSSL");
+}
 
 ActiveWork::ActiveWork() {
   has_active_work = true;

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/close_on_fork.h"
 #include "base/exit_pause.h"
+#include "base/exit_status.h"
 #include "base/mutex.h"
 #include "base/uv_executor.h"
 
@@ -152,9 +153,13 @@ void DetachForkedChild() {
 
 }  // namespace
 
-int ForkGeneration() { return fork_generation.load(std::memory_order_relaxed); }
+// Late in exit, handles are as unusable as in a forked child, and must not be destroyed either.
+int ForkGeneration() {
+  return fork_generation.load(std::memory_order_relaxed) + (DependenciesAreDestroyed() ? 1 : 0);
+}
 
 absl::Status InheritedHandleError() {
+  if (DependenciesAreDestroyed()) return CheckDependenciesExist();
   return absl::FailedPreconditionError(
       "this handle belongs to the parent process and cannot be used in a forked child: connect to "
       "the cluster with its kubeconfig, or open another cluster");

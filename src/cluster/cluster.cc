@@ -1,5 +1,6 @@
 #include "skiff/cluster.h"
 
+#include "base/exit_status.h"
 #include "base/notification.h"
 #include "base/paths.h"
 #include "base/status.h"
@@ -15,7 +16,7 @@ namespace skiff {
 namespace cluster {
 
 absl::Status LocalCluster::Close(bool stop_pods) {
-  if (inherited()) return absl::OkStatus();
+  if (inherited()) return CheckDependenciesExist();
   if (InCallback()) {
     return absl::FailedPreconditionError("a callback of the cluster must not close it");
   }

@@ -2,6 +2,9 @@
 
 #include <cstdint>
 
+#include "rocksdb/env.h"
+#include "rocksdb/file_checksum.h"
+
 namespace skiff::raft {
 
 // RocksDB has no option for this. A build with assertions, such as those of Debian 12 and 13,
@@ -12,6 +15,24 @@ __attribute__((weak, visibility("default"))) void* PeriodicTaskSchedulerOf(
 __attribute__((weak, visibility("default"))) rocksdb::Status UnregisterPeriodicTask(
     void* scheduler,
     uint8_t type) __asm__("_ZN7rocksdb21PeriodicTaskScheduler10UnregisterENS_16PeriodicTaskTypeE");
+
+__attribute__((weak, visibility("default"))) void* RocksdbTimer() __asm__(
+    "_ZN7rocksdb21PeriodicTaskScheduler7DefaultEv");
+__attribute__((weak, visibility("default"))) void* RocksdbSyncPoints() __asm__(
+    "_ZN7rocksdb9SyncPoint11GetInstanceEv");
+__attribute__((weak, visibility("default"))) void* RocksdbKillPoints() __asm__(
+    "_ZN7rocksdb9KillPoint11GetInstanceEv");
+
+// RocksDB creates the timer and other static objects at their first use. Created now, they outlive
+// the host's exit handlers (base/exit_pause.h). Skiff's packages never destroy them.
+__attribute__((constructor(101))) static void CreateRocksdbStatics() {
+  if (&RocksdbSyncPoints == nullptr) return;
+  RocksdbSyncPoints();
+  if (&RocksdbKillPoints != nullptr) RocksdbKillPoints();
+  rocksdb::Env::Default();
+  rocksdb::GetFileChecksumGenCrc32cFactory();
+  if (&RocksdbTimer != nullptr) RocksdbTimer();
+}
 
 void StopPeriodicTasks(rocksdb::DB* db) {
   if (&PeriodicTaskSchedulerOf == nullptr || &UnregisterPeriodicTask == nullptr) return;

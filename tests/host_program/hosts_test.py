@@ -75,8 +75,9 @@ class HostTest(unittest.TestCase):
         self.run_host(PYTHON, "exit_while_busy")
 
     def test_an_exit_handler_uses_the_cluster(self):
-        self.run_host(NATIVE, "close_at_exit", LD_PRELOAD=LIBRARY)
-        self.check_stored(self.run_host(NATIVE, "close_at_exit"), "web", replicas=2)
+        self.run_host(NATIVE, "close_at_exit")
+        self.run_host(NATIVE, "use_at_exit", LD_PRELOAD=LIBRARY)
+        self.check_stored(self.run_host(NATIVE, "use_at_exit"), "web", replicas=2)
 
     def test_the_program_without_streams_and_with_a_small_stack(self):
         home = support.temporary_directory(self.addCleanup)

@@ -73,6 +73,15 @@ void UseAndClose() {
   CALL(cluster_close, &cluster, 0);
 }
 
+// This runs after the destructors of the library's shared dependencies, if it has any.
+void CloseIfPossible() {
+  for (const skiff_code code :
+       {API(delete)(cluster, "deployment", nullptr, "busy", 0, &error),
+        API(worker_close)(&worker, 0, nullptr), API(cluster_close)(&cluster, 0, nullptr)}) {
+    EXPECT(code == SKIFF_OK || code == SKIFF_UNAVAILABLE);
+  }
+}
+
 void Reload() {
   Load();
   EXPECT(dlclose(library) == 0);
@@ -138,8 +147,13 @@ int main(int argc, char** argv) {
   } else if (scenario.starts_with("exit")) {
     ExitWhileBusy(scenario);
   } else if (scenario == "close_at_exit") {
-    std::atexit(UseAndClose);
+    std::atexit(CloseIfPossible);
     Load();
+    Open();
+    Deploy("busy", 5);
+  } else if (scenario == "use_at_exit") {
+    Load();
+    std::atexit(UseAndClose);
     Open();
     Deploy("busy", 5);
   } else if (scenario == "closed_input") {

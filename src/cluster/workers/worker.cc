@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "api/cluster_network.h"
+#include "base/exit_status.h"
 #include "base/fork_safety.h"
 #include "base/host_call.h"
 #include "base/ip_address.h"
@@ -113,7 +114,7 @@ class JoinedWorker final : public ProcessBound, public Worker {
   }
 
   absl::Status Close(bool stop_pods) override {
-    if (inherited()) return absl::OkStatus();
+    if (inherited()) return CheckDependenciesExist();
     return GuardHostCall([&] { return CloseParts(stop_pods); });
   }
 
