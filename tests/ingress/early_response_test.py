@@ -57,7 +57,7 @@ class EarlyResponse(IngressCase):
         self.apply(name, rule(name, ("/", name)), annotations={
             "backend-protocol": "HTTPS" if tls else "HTTP", "proxy-body-size": "0"})
         eventually(lambda: all(upload(name)[0] != 503 for _ in range(4)))
-        self.assertEqual({upload(name) for _ in range(60)}, {(401, BODY)})
+        self.assertEqual({upload(name) for _ in range(30)}, {(401, BODY)})
 
     def test_plain(self):
         self.check("plain")

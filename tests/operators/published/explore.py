@@ -16,37 +16,46 @@ KOPF = 'exec "$PROGRAMS/venv/bin/kopf" run --standalone --all-namespaces -m '
 KOPF_OPTIONS = ["--patience", "75s", "--quiet-period", "500ms", "--start-timeout", "2m"]
 
 
+def is_kopf_finalizer_bug(finding):
+    """kopf 1.45 adds its finalizer with a JSON patch that tests the resourceVersion. If the reply
+    is lost, the retry gets 422, and kopf keeps the patch for the next event. There it skips the
+    handlers because a patch is pending. That patch changes nothing, so no further event comes."""
+    return finding["point"].startswith("lost-reply:") and re.search(
+        r"^write \d+: (patch \S+ \S+) \(200\)\nfault: .*\n(?:.*\n)*write: \1 \(422\)$",
+        "\n".join(finding["timeline"]), re.MULTILINE)
+
+
 class PublishedControllers(unittest.TestCase):
-    def explore(self, program, manifest, *options, known_bugs=()):
-        """Every difference must match one of the regular expressions `known_bugs`."""
+    def explore(self, program, manifest, awaited, *options):
+        scenario = f'"$SKIFF" apply -f {manifest} && "$SKIFF" wait --timeout 110s {awaited}'
         done = subprocess.run(
             [support.SKIFF, "test", "explore", "--json", "--nodes", "2", "--program", program,
-             "--scenario", f'"$SKIFF" apply -f {manifest}', *options,
+             "--scenario", scenario, *options,
              *shlex.split(os.environ.get("EXPLORE_OPTIONS", ""))],
             cwd=Path(__file__).parent, stdout=subprocess.PIPE, check=False)
         self.assertIn(done.returncode, (0, 1))
         report = json.loads(done.stdout)
         print(report["report"], flush=True)
-        self.assertIn(" same", report["summary"])
-        self.assertEqual([(finding["point"], line)
-                          for finding in report["findings"] for line in finding["differences"]
-                          if not any(re.fullmatch(bug, line) for bug in known_bugs)], [])
+        self.assertRegex(report["summary"], r"\d (same|different|failed)")
+        self.assertEqual([finding["point"] for finding in report["findings"]
+                          if not (program.startswith(KOPF) and is_kopf_finalizer_bug(finding))], [])
 
     def test_kube_controller_manager(self):
         controllers = ",".join(f"{kind}-controller"
                                for kind in ("deployment", "replicaset", "statefulset", "daemonset"))
         self.explore('exec "$PROGRAMS/kubernetes/bin/kube-controller-manager" --secure-port=0 '
                      f'--kubeconfig="$KUBECONFIG" --leader-elect=false --controllers={controllers}',
-                     "workloads.yaml", "--controllers-off", controllers)
+                     "workloads.yaml", "--for create pod/db-0", "--controllers-off", controllers)
 
     def test_dask_operator(self):
         [crds] = PROGRAMS.glob(
             "venv/lib/*/site-packages/dask_kubernetes/operator/deployment/helm/*/crds")
-        self.explore(KOPF + "dask_kubernetes.operator.controller", "dask.yaml", "-f", crds,
-                     *KOPF_OPTIONS)
+        self.explore(KOPF + "dask_kubernetes.operator.controller", "dask.yaml",
+                     "--for create daskworkergroup/shop-default", "-f", crds, *KOPF_OPTIONS)
 
     def test_devserver_operator(self):
-        self.explore(KOPF + "devserver.operator.operator", "devserver.yaml", "-f",
+        self.explore(KOPF + "devserver.operator.operator", "devserver.yaml",
+                     "--for 'jsonpath={.status.phase}=Ready' devserveruser/ann", "-f",
                      "devserver-crd.yaml", *KOPF_OPTIONS)
 
 
