@@ -47,7 +47,8 @@ def objects_grow_and_shrink(cleanup):
     machine = Machine(cleanup)
     machine.write("a.yaml", config("one", first="1"))
     # The calls of a host program have this field manager.
-    machine.start().api.call("PATCH", f"{MAPS}/one?fieldManager=skiff", {"data": {"own": "by hand"}})
+    machine.start().api.call("PATCH", f"{MAPS}/one?fieldManager=skiff",
+                             {"data": {"own": "by hand"}})
     for data in {"second": LARGE}, {"third": LARGE}, {"fourth": "4"}, {"fifth": "5"}:
         machine.write("a.yaml", config("one", **data))
         eventually(lambda: set(machine.maps()["one"]["data"]), {"own", *data}, interval=0.2)
