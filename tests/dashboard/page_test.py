@@ -185,23 +185,21 @@ class SessionTest(BrowserTest):
     def test_the_overview_shows_backups_and_the_manifest_directory(self):
         with Home() as home:
             home.write("site/a.yaml", config_map("settings"))
-            home.dev("--manifest-dir", "site")
+            home.write("backup.yaml", f"directory: {home.path}/backups")
+            home.dev("--manifest-dir", "site", "--backup-config", "backup.yaml",
+                     "--data-dir", "data")
             self.browser.open(home.start("dashboard").stdout.readline().strip())
             self.browser.see("No backup has been recorded", "#backup-state")
             self.browser.see("Applied .* 1 object in 1 file .*/site", "#manifest-state")
             home.write("site/b.yaml", "{kind: Con")
             self.browser.see("1 problem .* b.yaml: the file is not applied", "#manifest-state")
-
-            def store(name, data, **metadata):
-                state = json.loads(config_map(name, namespace="kube-system", **metadata))
-                home.ok("apply", "-f", "-", given=json.dumps(state | {"data": data}))
-
-            name = "20260101T030000.000Z-0c7f3c52.5a1d0e4b-a"
-            store("skiff-backup-status", {
-                "lastAttemptState": "failed", "lastAttemptTime": "2026-01-02T03:00:00Z",
-                "lastAttemptMessage": "connection refused", "lastBackupName": name,
-                "lastBackupTime": "2026-01-01T03:00:00Z"})
-            self.browser.see(f"Failed .* ago .* {name} connection refused", "#backup-state")
+            home.ok("backup", "create", "--data-dir", "data")
+            name = next(home.path.glob("backups/*/backup.json")).parent.name
+            self.browser.see(f"Complete .* ago .* {name}", "#backup-state")
+            (home.path / "backups").rename(home.path / "moved")
+            home.write("backups", "not a directory")
+            home.error("backup", "create", "--data-dir", "data")
+            self.browser.see(f"Failed .* ago .* {name} .*/backups", "#backup-state")
             self.browser.capture("operations")
             self.browser.run("const now = Date.now; Date.now = () => now() + 3600000")
             self.browser.see("Not reporting", "#manifest-state")
