@@ -25,6 +25,15 @@ def is_kopf_finalizer_bug(finding):
         "\n".join(finding["timeline"]), re.MULTILINE)
 
 
+def is_dask_phase_race(finding):
+    """One handler creates the Service and later sets the phase Pending. Another sets Running when
+    it sees that Service. If the second is faster, the DaskCluster stays Pending."""
+    lines = finding["differences"]
+    return re.search(r'phase is "(Pending|Running)"', lines[-1]) and all(
+        re.match(r"daskclusters\S+ \S+ (status.phase|\S+/last-handled-configuration) is", line)
+        for line in lines)
+
+
 class PublishedControllers(unittest.TestCase):
     def explore(self, program, manifest, awaited, *options):
         scenario = f'"$SKIFF" apply -f {manifest} && "$SKIFF" wait --timeout 110s {awaited}'
@@ -38,7 +47,8 @@ class PublishedControllers(unittest.TestCase):
         print(report["report"], flush=True)
         self.assertRegex(report["summary"], r"\d (same|different|failed)")
         self.assertEqual([finding["point"] for finding in report["findings"]
-                          if not (program.startswith(KOPF) and is_kopf_finalizer_bug(finding))], [])
+                          if not (program.startswith(KOPF) and is_kopf_finalizer_bug(finding))
+                          and not is_dask_phase_race(finding)], [])
 
     def test_kube_controller_manager(self):
         controllers = ",".join(f"{kind}-controller"
