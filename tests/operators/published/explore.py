@@ -25,6 +25,13 @@ def is_kopf_finalizer_bug(finding):
         "\n".join(finding["timeline"]), re.MULTILINE)
 
 
+def is_kopf_status_bug(finding):
+    """kopf marks an object as handled in write 6, and writes the status subresource afterwards.
+    After a crash between the two, the handler does not run again, and the status is lost."""
+    return finding["point"] == "crash:6" and finding["differences"][0].endswith(
+        "devserverusers.devserver.io/ann: it has no {.status.phase}")
+
+
 def is_dask_phase_race(finding):
     """One handler creates the Service and later sets the phase Pending. Another sets Running when
     it sees that Service. If the second is faster, the DaskCluster stays Pending."""
@@ -48,6 +55,7 @@ class PublishedControllers(unittest.TestCase):
         self.assertRegex(report["summary"], r"\d (same|different|failed)")
         self.assertEqual([finding["point"] for finding in report["findings"]
                           if not (program.startswith(KOPF) and is_kopf_finalizer_bug(finding))
+                          and not is_kopf_status_bug(finding)
                           and not is_dask_phase_race(finding)], [])
 
     def test_kube_controller_manager(self):
