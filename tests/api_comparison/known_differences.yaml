@@ -70,14 +70,5 @@ unfixed:
   - '\.(overhead|dependencies)(=\{\}|\.a=absent) \| code 4\d\d -> 201'
 - reason: Kubernetes records a manager for a field that it drops because its gate is off.
   match: ['(\.stopSignal|/Lease s spec.(preferredHolder|strategy))=\S+ \| \w+.metadata.managedFields']
-- reason: Skiff accepts a default for a whole custom object that lacks apiVersion and kind.
-  match: ['openAPIV3Schema.default=\{\} \| code 422 -> 201 ']
-- reason: Both reject the object for the same mistake, but one of them adds a further cause.
-  match:
-  - '/Widget s (kind|metadata)\S* \| -(spec|<nil>):FieldValueInvalid$'
-  - '/Service w spec.clusterIP\S+ \| \+spec.ports:FieldValueRequired$'
-  - '/Job \w metadata.name=\S+ \| \+metadata.labels:FieldValueInvalid$'
-  - '\.optionalOldSelf=\w+ \| -\S+optionalOldSelf:FieldValueInvalid$'
-  - ' spec.variables.0.expression=\S+ \| -spec.validations\[0\].expression:FieldValueInvalid$'
-- reason: Skiff does not check the percent escapes of a webhook's URL.
-  match: ['clientConfig.url="A_b!/%" \| [-+]\S+\.url:']
+- reason: Both reject a custom object of the wrong kind, but Kubernetes also evaluates its rules.
+  match: ['/Widget s kind\S* \| -spec:FieldValueInvalid$']

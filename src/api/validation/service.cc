@@ -231,7 +231,12 @@ void CheckService(const corev1::Service& service, ErrorList* errors) {
   if (IsExternalName(service)) {
     CheckExternalName(spec, errors);
   } else {
-    if (spec.ports().empty() && !IsHeadless(spec)) errors->Required(Path("spec.ports"));
+    // A malformed address leaves it unknown whether the Service is headless.
+    const bool needs_ports =
+        spec.cluster_ips().empty() || CheckIpLoosely(spec.cluster_ips(0)).empty();
+    if (spec.ports().empty() && !IsHeadless(spec) && needs_ports) {
+      errors->Required(Path("spec.ports"));
+    }
     if (IsHeadless(spec) && (IsBalanced(spec) || spec.type() == "NodePort")) {
       errors->Invalid(Path("spec.clusterIPs")[0], ClusterIp(spec),
                       absl::StrCat("may not be set to 'None' for ", spec.type(), " services"));

@@ -125,6 +125,7 @@ std::vector<NamedExpression> CompileVariables(const PolicyVariables& variables,
     Expression one = CompileExpression(variable.expression(), scope, {});
     const Type type = one.program == nullptr ? Type() : one.program->type();
     out.push_back({variable.name(), std::move(one)});
+    if (absl::StripAsciiWhitespace(variable.expression()).empty()) continue;
     fields->push_back({variable.name(), type});
   }
   return out;

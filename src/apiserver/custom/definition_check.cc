@@ -193,6 +193,27 @@ bool IsKnown(const Version& version, const Definition* old) {
   });
 }
 
+// A default for the whole object needs an apiVersion, a kind and valid metadata. Older releases did
+// not check this, so a definition that already has such a default is exempt.
+void CheckRootDefault(const Version& version, const Definition* old, const Path& path,
+                      ErrorList* errors) {
+  const auto has_default = [](const Version& one) {
+    return one.schema().open_apiv3_schema().has_default_();
+  };
+  if (!has_default(version) || !errors->empty()) return;
+  if (old != nullptr &&
+      std::any_of(old->spec().versions().begin(), old->spec().versions().end(), has_default)) {
+    return;
+  }
+  const auto compiled = CompileSchema(version.schema().open_apiv3_schema());
+  if (compiled == nullptr || !compiled->default_value) return;
+  Schema resource;
+  resource.embedded_resource = true;
+  std::vector<api::FieldError> found = CheckEmbedded(resource, *compiled->default_value);
+  for (api::FieldError& error : found) error.field = absl::StrCat(path.text(), ".", error.field);
+  errors->Append(std::move(found));
+}
+
 void CheckDeprecation(const Version& version, const Path& path, ErrorList* errors) {
   if (!version.has_deprecation_warning()) return;
   const std::string& warning = version.deprecation_warning();
@@ -242,6 +263,7 @@ void CheckVersions(const Spec& spec, const Definition* old, const Path& path, Er
       const Path root = (one_schema ? path / "validation" : at / "schema") / "openAPIV3Schema";
       CheckSchema(version.schema().open_apiv3_schema(), version.subresources().has_status(),
                   IsKnown(version, old), root, errors);
+      CheckRootDefault(version, old, root / "default", errors);
       // Earlier releases stored definitions with "$schema", and those can still be updated.
       if (old == nullptr && HasSchemaKeyword(version.schema().open_apiv3_schema())) {
         errors->Invalid(root, "", "OpenAPIV3Schema 'schema' is not supported");

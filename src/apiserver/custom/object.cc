@@ -159,7 +159,9 @@ std::vector<FieldError> CustomVersion::Check(const Message& object, const Messag
     AppendErrors(std::move(lists), &errors);
   }
   if (rules == nullptr) return errors;
-  if (std::any_of(errors.begin(), errors.end(), ForbidsRules)) {
+  // The caller reports a missing name, which also prevents the rules from running.
+  if (api::MetaOf(object)->name().empty() ||
+      std::any_of(errors.begin(), errors.end(), ForbidsRules)) {
     errors.push_back({FieldError::Kind::kInvalid, "<nil>", "null",
                       "some validation rules were not checked because the object was invalid; "
                       "correct the existing errors to complete validation"});

@@ -60,12 +60,19 @@ struct RulePlace {
   HowMany many = 1;
 };
 
+void ForbidOptionalOldSelf(const SourceRule& rule, const Path& path, ErrorList* errors) {
+  if (!rule.has_optional_old_self()) return;
+  errors->Invalid(path / "optionalOldSelf", rule.optional_old_self(),
+                  "may not be set if oldSelf is not used in rule");
+}
+
 void CheckExpressions(const SourceRule& rule, const cel::Type& self, const SchemaSizes& sizes,
                       const RulePlace& place, const Path& path, RuleCosts* costs,
                       ErrorList* errors) {
   const auto program = CompileRule(rule, self);
   if (!program.ok()) {
-    return errors->Invalid(path / "rule", Shown(rule), program.status().message());
+    errors->Invalid(path / "rule", Shown(rule), program.status().message());
+    return ForbidOptionalOldSelf(rule, path, errors);
   }
   costs->AddRule(rule, self, sizes, place.many, path, errors);
   if (!rule.message_expression().empty()) {
@@ -82,9 +89,8 @@ void CheckExpressions(const SourceRule& rule, const cel::Type& self, const Schem
                     absl::StrCat("oldSelf cannot be used on the uncorrelatable portion of the "
                                  "schema within ",
                                  place.unrelated->text()));
-  } else if (!transition && rule.has_optional_old_self()) {
-    errors->Invalid(path / "optionalOldSelf", rule.optional_old_self(),
-                    "may not be set if oldSelf is not used in rule");
+  } else if (!transition) {
+    ForbidOptionalOldSelf(rule, path, errors);
   }
 }
 

@@ -255,13 +255,19 @@ void CheckAny(const Source& schema, const Place& place, bool root, const Path& p
 }
 
 // Each default is what the schema where it stands would leave as it is, and approve of.
-void CheckDefaults(const Schema& schema, const Path& path, ErrorList* errors) {
+void CheckDefaults(const Schema& schema, const Path& path, ErrorList* errors, bool root = false) {
   if (schema.default_value) {
     const Path at = path / "default";
     const api::RawJson text{api::CanonicalJson(*schema.default_value)};
-    api::JsonValue pruned = *schema.default_value;
+    api::JsonValue content = *schema.default_value;
+    if (root && content.is_object()) {  // A schema need not declare these fields.
+      std::erase_if(content.entries(), [](const auto& entry) {
+        return entry.first == "apiVersion" || entry.first == "kind" || entry.first == "metadata";
+      });
+    }
+    api::JsonValue pruned = content;
     Prune(schema, &pruned, nullptr);
-    if (pruned != *schema.default_value) {
+    if (pruned != content) {
       errors->Invalid(at, text, "must not have unknown fields");
     } else {
       errors->Append(CheckValue(schema, *schema.default_value, nullptr, at.text()));
@@ -306,7 +312,7 @@ void CheckSchema(const Source& schema, bool status, bool known, const Path& path
   CheckAny(schema, {}, /*root=*/true, path, &found);
   std::vector<api::FieldError> structure = CheckStructure(schema, path);
   const auto compiled = structure.empty() ? CompileSchema(schema) : nullptr;
-  if (compiled != nullptr) CheckDefaults(*compiled, path, &found);
+  if (compiled != nullptr) CheckDefaults(*compiled, path, &found, /*root=*/true);
   found.Append(std::move(structure));
   // What is wrong with the schema would make no sense in the words of a compiler.
   if (found.empty()) CheckRuleExpressions(schema, known, path, &found);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/conditions.h"
@@ -226,6 +227,35 @@ void UseCoreEventNames(const Env& env, std::vector<api::FieldError>* errors) {
   }
 }
 
+// Older releases stored webhook URLs with malformed escapes. An update may keep such a URL, which
+// the error's detail quotes.
+void AllowStoredUrls(const Message& old, std::vector<api::FieldError>* errors) {
+  const auto is_escape = [](const api::FieldError& error) {
+    return absl::StrContains(error.detail, "invalid URL escape");
+  };
+  if (std::none_of(errors->begin(), errors->end(), is_escape)) return;
+  std::vector<api::FieldError> stored = CheckWebhooks(old);
+  AppendErrors(CheckDefinition(old, &old), &stored);
+  for (const api::FieldError& known : stored) {
+    if (!is_escape(known)) continue;
+    std::erase_if(*errors, [&](const auto& error) { return error.detail == known.detail; });
+  }
+}
+
+// A Job without labels gets those generated for its template. Kubernetes copies them after
+// validation, so it reports a mistake in them only for the template.
+void DropGeneratedLabelErrors(const Message& object, std::vector<api::FieldError>* errors) {
+  constexpr size_t kGeneratedLabels = 4;
+  if (object.GetDescriptor() != batchv1::Job::descriptor()) return;
+  const auto& job = static_cast<const batchv1::Job&>(object);
+  const auto& labels = job.metadata().labels();
+  if (job.spec().manual_selector() || labels.size() != kGeneratedLabels ||
+      !api::SameEntries(labels, job.spec().template_().metadata().labels())) {
+    return;
+  }
+  std::erase_if(*errors, [](const auto& error) { return error.field == "metadata.labels"; });
+}
+
 }  // namespace
 
 bool SameContent(const Message& a, const Message& b) {
@@ -251,6 +281,7 @@ void Complete(const Env& env, Message* object) {
 
 std::vector<api::FieldError> CheckNew(const Env& env, const Message& object) {
   std::vector<api::FieldError> errors = api::ValidateCreate(object);
+  DropGeneratedLabelErrors(object, &errors);
   UseCoreEventNames(env, &errors);
   if (IsTimedEvent(env)) {
     AppendErrors(api::ValidateTimedEvent(static_cast<const corev1::Event&>(object), nullptr),
@@ -286,6 +317,7 @@ std::vector<api::FieldError> CheckChanged(const Env& env, const Message& now, co
   AppendErrors(CheckDefinition(now, &old), &errors);
   AppendErrors(CheckAdmissionPolicy(now), &errors);
   AppendErrors(CheckWebhooks(now), &errors);
+  AllowStoredUrls(old, &errors);
   AppendErrors(CheckDeviceSelectors(now), &errors);
   AppendErrors(client::CheckQueueFields(now), &errors);
   return errors;

@@ -26,6 +26,17 @@ absl::string_view CutAt(char mark, absl::string_view* text) {
   return rest;
 }
 
+// The first percent escape in `text` that lacks its two hexadecimal digits. Empty if there is none.
+absl::string_view MalformedEscape(absl::string_view text) {
+  for (size_t at = text.find('%'); at != absl::string_view::npos; at = text.find('%', at + 1)) {
+    const absl::string_view escape = text.substr(at, 3);
+    if (escape.size() < 3 || !absl::ascii_isxdigit(escape[1]) || !absl::ascii_isxdigit(escape[2])) {
+      return escape;
+    }
+  }
+  return "";
+}
+
 }  // namespace
 
 void CheckWebhookUrl(const std::string& url, const api::Path& path, api::ErrorList* errors) {
@@ -39,6 +50,12 @@ void CheckWebhookUrl(const std::string& url, const api::Path& path, api::ErrorLi
   absl::string_view rest = url;
   const absl::string_view fragment = CutAt('#', &rest);
   const absl::string_view query = CutAt('?', &rest);
+  for (const absl::string_view escape : {MalformedEscape(rest), MalformedEscape(fragment)}) {
+    if (escape.empty()) continue;
+    return errors->Required(path,
+                            absl::StrCat("url must be a valid URL: parse ", api::JsonString(url),
+                                         ": invalid URL escape ", api::JsonString(escape), kForm));
+  }
   const size_t colon = rest.find(':');
   const size_t slash = rest.find('/');
   std::string scheme;
