@@ -567,7 +567,8 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // The first step of Close(true), for a caller that bounds or interrupts the wait. Begins to stop
   // the pods of this process, with their preStop hooks and grace periods, and waits for them.
   // kDeadlineExceeded names those that still run; the call may be repeated. No container starts
-  // afterwards, and Close, with either argument, kills the remaining pods at once and removes all.
+  // afterwards, and Close, with either argument, kills the remaining pods and removes all. Each
+  // priority whose turn had not come then gets 2 seconds, and all of them about 10.
   virtual absl::Status StopPods(absl::Duration /*timeout*/) { return absl::OkStatus(); }
 
   // Calls a route of the test control API, such as POST "/settle", and blocks until it is done.

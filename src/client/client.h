@@ -89,6 +89,7 @@ struct Write {
   std::optional<int64_t> grace_period_seconds;
   std::string propagation_policy;  // "", "Orphan", "Background", "Foreground".
   // Admission has let something go that this object is a part of: it has no say any more.
+  // On the dry run of a create: the object is only defaulted and mutated, and not checked.
   bool admitted = false;
   // Create, update: who writes, and so owns the fields that change (api/managed_fields.h).
   std::string manager;
