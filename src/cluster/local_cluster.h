@@ -43,7 +43,7 @@
 #include "cluster/workloads/pod_sandbox.h"
 #include "cluster/workloads/session_relay.h"
 #include "cluster/workloads/workload_calls.h"
-#include "node/limitation_log.h"
+#include "node/status/limitation_log.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cluster {

@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "cluster/extensions/extensions.h"
 #include "controllers/controllers.h"
-#include "node/pressure.h"
+#include "node/config/pressure.h"
 #include "runtime/rootless/id_mapping.h"
 
 namespace skiff::cluster {

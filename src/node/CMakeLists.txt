@@ -1,4 +1,6 @@
-skiff_room(node DIRS csi devices plugins serving
+skiff_room(node
+           DIRS config containers csi devices eviction logs plugins pods probes stats status
+                termination volumes
            DEPS skiff_network skiff_runtime skiff_client PkgConfig::libnghttp2)
 target_compile_definitions(skiff_node PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")
 

@@ -1,6 +1,6 @@
 // Node taking pods, or not: the reasons are pod_refusal.h's.
 #include "node/node.h"
-#include "node/pod_refusal.h"
+#include "node/pods/pod_refusal.h"
 
 namespace skiff::node {
 

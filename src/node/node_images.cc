@@ -6,12 +6,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
-#include "node/container_export.h"
-#include "node/image_volumes.h"
+#include "node/config/registries_file.h"
+#include "node/containers/container_export.h"
+#include "node/containers/image_volumes.h"
 #include "node/node.h"
-#include "node/registries_file.h"
-#include "node/run_pod.h"
-#include "node/storage_volumes.h"
+#include "node/pods/run_pod.h"
+#include "node/volumes/storage_volumes.h"
 #include "runtime/image/image_puller.h"
 
 namespace skiff::node {

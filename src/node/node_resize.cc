@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/conditions.h"
 #include "node/node.h"
-#include "node/resize.h"
+#include "node/pods/resize.h"
 
 namespace skiff::node {
 namespace {

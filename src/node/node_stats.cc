@@ -1,6 +1,8 @@
 // Node's answers to requests for its resource usage (stats_sampler.h) and its reports.
+#include "client/node_stats.h"
+
 #include "node/node.h"
-#include "node/stats_sampler.h"
+#include "node/stats/stats_sampler.h"
 
 namespace skiff::node {
 

@@ -5,7 +5,7 @@
 #include "api/time.h"
 #include "client/run_protocol.h"
 #include "controllers/job.h"
-#include "node/shim_limits.h"
+#include "node/termination/shim_limits.h"
 
 namespace skiff {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/cgroup_series.h"
+#include "node/stats/cgroup_series.h"
 
 #include <catch2/catch.hpp>
 #include <cmath>

@@ -1,5 +1,5 @@
 // Files of variables: what a line may look like, and what a container may have put in their place.
-#include "node/env_file.h"
+#include "node/containers/env_file.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 // Pods that take more of the disk than they may.
-#include "node/eviction.h"
+#include "node/eviction/eviction.h"
 
 #include <catch2/catch.hpp>
 #include <fstream>

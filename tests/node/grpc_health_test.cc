@@ -1,5 +1,5 @@
 // The health call against a server that nghttp2 plays, byte for byte through memory.
-#include "node/grpc_health.h"
+#include "node/probes/grpc_health.h"
 
 #include <catch2/catch.hpp>
 

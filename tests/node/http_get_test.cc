@@ -1,5 +1,5 @@
 // How a container is asked by HTTP: where redirects lead, and which are followed.
-#include "node/http_get.h"
+#include "node/probes/http_get.h"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-#include "node/log_files.h"
+#include "node/logs/log_files.h"
 
 #include <unistd.h>
 

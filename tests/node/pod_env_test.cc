@@ -1,4 +1,4 @@
-#include "node/pod_env.h"
+#include "node/containers/pod_env.h"
 
 #include <catch2/catch.hpp>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "node/pod_files.h"
+#include "node/containers/pod_files.h"
 
 #include <catch2/catch.hpp>
 

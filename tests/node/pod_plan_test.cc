@@ -1,4 +1,4 @@
-#include "node/pod_plan.h"
+#include "node/pods/pod_plan.h"
 
 #include <catch2/catch.hpp>
 

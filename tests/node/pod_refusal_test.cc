@@ -1,5 +1,5 @@
 // Who may not run on a node that it was bound to.
-#include "node/pod_refusal.h"
+#include "node/pods/pod_refusal.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "node/pod_status.h"
+#include "node/pods/pod_status.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "node/prober.h"
+#include "node/probes/prober.h"
 
 #include <catch2/catch.hpp>
 

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <cstdlib>
 
-#include "node/resize.h"
+#include "node/pods/resize.h"
 #include "tests/node/node_world.h"
 
 namespace skiff::node {

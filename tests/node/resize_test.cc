@@ -1,5 +1,5 @@
 // Containers that get other resources while they run. The node has 4 CPUs.
-#include "node/resize.h"
+#include "node/pods/resize.h"
 
 #include <functional>
 

@@ -1,4 +1,4 @@
-#include "node/shutdown_order.h"
+#include "node/termination/shutdown_order.h"
 
 #include <catch2/catch.hpp>
 #include <deque>

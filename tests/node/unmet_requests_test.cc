@@ -1,5 +1,5 @@
 // What pods and Services ask for that a host lacks.
-#include "node/unmet_requests.h"
+#include "node/status/unmet_requests.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "node/volumes.h"
+#include "node/volumes/volumes.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -13,8 +13,8 @@
 #include "api/time.h"
 #include "base/unique_fd.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
-#include "node/pod_token.h"
-#include "node/volume_files.h"
+#include "node/volumes/pod_token.h"
+#include "node/volumes/volume_files.h"
 #include "tests/api/from_json.h"
 #include "tests/support/skip.h"
 

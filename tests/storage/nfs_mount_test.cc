@@ -1,4 +1,4 @@
-#include "node/nfs_mount.h"
+#include "node/volumes/nfs_mount.h"
 
 #include <sys/mount.h>
 #include <unistd.h>
@@ -6,7 +6,7 @@
 #include <catch2/catch.hpp>
 #include <cerrno>
 
-#include "node/timed_syscall.h"
+#include "node/volumes/timed_syscall.h"
 
 namespace skiff::node {
 namespace {

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "node/pod_rules.h"
+#include "node/config/pod_rules.h"
 #include "store/store.h"
 
 namespace skiff::cluster {

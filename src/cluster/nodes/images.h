@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/status.h"
-#include "node/registries_file.h"
+#include "node/config/registries_file.h"
 #include "runtime/image/image_export.h"
 #include "runtime/image/image_puller.h"
 #include "runtime/image/image_store.h"

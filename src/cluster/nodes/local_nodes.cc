@@ -15,7 +15,7 @@
 #include "cluster/nodes/images.h"
 #include "cluster/nodes/inherited_pod_cidr.h"
 #include "cluster/nodes/pod_network.h"
-#include "node/host_paths.h"
+#include "node/volumes/host_paths.h"
 #include "streaming/kubelet_server.h"
 #include "worker/leftovers.h"
 #include "worker/machine.h"

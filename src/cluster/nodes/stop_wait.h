@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "node/pod_shutdown.h"
+#include "node/termination/pod_shutdown.h"
 
 namespace skiff::cluster {
 

@@ -22,7 +22,7 @@
 #include "cluster/membership/member_identity.h"
 #include "cluster/membership/members.h"
 #include "cluster/recovery/unfinished_restore.h"
-#include "node/storage_volumes.h"
+#include "node/volumes/storage_volumes.h"
 #include "runtime/file_tree.h"
 #include "store/snapshot_file.h"
 #include "worker/leftovers.h"

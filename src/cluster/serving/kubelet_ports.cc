@@ -7,7 +7,7 @@
 #include "cluster/serving/client_ca.h"
 #include "cluster/workers/node_enrollment.h"
 #include "http/client.h"
-#include "node/host_paths.h"
+#include "node/volumes/host_paths.h"
 
 namespace skiff::cluster {
 namespace {

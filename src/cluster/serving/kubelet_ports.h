@@ -11,7 +11,7 @@
 #include "apiserver/http/access.h"
 #include "apiserver/rest/server.h"
 #include "cluster/workers/member_kubelet.h"
-#include "node/node_options.h"
+#include "node/pods/node_options.h"
 
 namespace skiff::cluster {
 

@@ -8,7 +8,7 @@
 #include "apiserver/http/answer.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
-#include "node/container_export.h"
+#include "node/containers/container_export.h"
 #include "runtime/image/layer_transfer.h"
 
 namespace skiff::cluster {

@@ -26,8 +26,8 @@
 #include "cluster/workers/node_readiness.h"
 #include "cluster/workers/server_link.h"
 #include "cluster/workers/worker_addresses.h"
-#include "node/limitation_log.h"
-#include "node/registries_file.h"
+#include "node/config/registries_file.h"
+#include "node/status/limitation_log.h"
 
 namespace skiff {
 namespace cluster {

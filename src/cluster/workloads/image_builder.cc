@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "cluster/workloads/image_definition.h"
 #include "cluster/workloads/image_step_pod.h"
-#include "node/registries_file.h"
+#include "node/config/registries_file.h"
 #include "runtime/image/copy_layer.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/layer_stack.h"

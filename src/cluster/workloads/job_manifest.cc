@@ -6,7 +6,7 @@
 #include "api/json_value.h"
 #include "api/manifest.h"
 #include "cluster/workloads/workload_pods.h"
-#include "node/pod_rules.h"
+#include "node/config/pod_rules.h"
 
 namespace skiff::cluster {
 namespace {

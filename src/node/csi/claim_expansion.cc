@@ -2,7 +2,7 @@
 
 #include "absl/algorithm/container.h"
 #include "api/conditions.h"
-#include "node/pod_fields.h"
+#include "node/pods/pod_fields.h"
 
 namespace skiff::node {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "node/csi/csi_drivers.h"
-#include "node/node_context.h"
+#include "node/pods/node_context.h"
 
 namespace skiff::node {
 

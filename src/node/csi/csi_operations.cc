@@ -13,9 +13,9 @@
 #include "base/status.h"
 #include "node/csi/claim_expansion.h"
 #include "node/csi/csi_source.h"
-#include "node/host_paths.h"
-#include "node/sized_volume.h"
-#include "node/storage_volumes.h"
+#include "node/volumes/host_paths.h"
+#include "node/volumes/sized_volume.h"
+#include "node/volumes/storage_volumes.h"
 #include "runtime/file_tree.h"
 
 namespace skiff::node {

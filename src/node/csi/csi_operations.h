@@ -10,7 +10,7 @@
 
 #include "node/csi/csi_calls.h"
 #include "node/csi/csi_drivers.h"
-#include "node/csi/csi_mount.h"
+#include "node/volumes/csi_mount.h"
 
 namespace skiff::node {
 

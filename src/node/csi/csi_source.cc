@@ -7,7 +7,7 @@
 #include "api/time.h"
 #include "base/status.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
-#include "node/pod_token.h"
+#include "node/volumes/pod_token.h"
 
 namespace skiff::node {
 namespace {

@@ -9,10 +9,10 @@
 #include "api/csi.h"
 #include "api/local_path.h"
 #include "node/csi/claim_expansion.h"
-#include "node/host_paths.h"
-#include "node/storage_references.h"
-#include "node/storage_volumes.h"
-#include "node/volumes.h"
+#include "node/volumes/host_paths.h"
+#include "node/volumes/storage_references.h"
+#include "node/volumes/storage_volumes.h"
+#include "node/volumes/volumes.h"
 
 namespace skiff::node {
 namespace {

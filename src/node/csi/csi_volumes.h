@@ -14,7 +14,7 @@
 
 #include "node/csi/csi_node_writer.h"
 #include "node/csi/csi_operations.h"
-#include "node/node_context.h"
+#include "node/pods/node_context.h"
 
 namespace skiff::node {
 

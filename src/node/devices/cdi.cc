@@ -14,7 +14,7 @@
 #include "api/codec.h"
 #include "base/list_directory.h"
 #include "base/read_file.h"
-#include "node/config_file.h"
+#include "node/config/config_file.h"
 #include "node/devices/host_files.h"
 
 namespace skiff::node {

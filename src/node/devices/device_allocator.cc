@@ -9,11 +9,11 @@
 #include "api/pod_resources.h"
 #include "base/read_file.h"
 #include "base/status.h"
-#include "node/device_assignment.h"
+#include "node/devices/device_assignment.h"
 #include "node/devices/device_plugin.pb.h"
 #include "node/devices/plugin_edits.h"
 #include "node/plugins/grpc_client.h"
-#include "node/volumes.h"
+#include "node/volumes/volumes.h"
 #include "runtime/linux/records.h"
 
 namespace skiff::node {

@@ -10,7 +10,7 @@
 #include "node/devices/cdi.h"
 #include "node/devices/device_plugin.pb.h"
 #include "node/devices/host_files.h"
-#include "node/host_paths.h"
+#include "node/volumes/host_paths.h"
 #include "runtime/linux/mounts.h"
 
 namespace skiff::node {

@@ -12,9 +12,9 @@
 #include "base/run_on_loop.h"
 #include "base/status.h"
 #include "network/dns/sockets.h"
-#include "node/host_paths.h"
 #include "node/plugins/grpc_client.h"
 #include "node/plugins/registration.pb.h"
+#include "node/volumes/host_paths.h"
 
 namespace skiff::node {
 namespace {

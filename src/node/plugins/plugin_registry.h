@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/uv_executor.h"
-#include "node/node_context.h"
+#include "node/pods/node_context.h"
 
 namespace skiff::network::dns {
 class WatchedSocket;

@@ -11,7 +11,8 @@
 //   fake.skiff.dev/fail           the probes and hooks that fail, separated by commas: startup,
 //                                 readiness, liveness, postStart, preStop. Changes apply at once.
 //   fake.skiff.dev/cpu-usage      the CPU and memory that it reports, as quantities. The kubelet
-//   fake.skiff.dev/memory-usage   reads these two (node/stats_sampler.h); changes apply at once.
+//   fake.skiff.dev/memory-usage   reads these two (node/stats/stats_sampler.h); changes apply at
+//   once.
 //
 // Threads: any; events arrive on the executor.
 #pragma once

@@ -10,7 +10,7 @@
 #include "base/percent_encode.h"
 #include "base/read_file.h"
 #include "http/client.h"
-#include "node/config_file.h"
+#include "node/config/config_file.h"
 
 namespace skiff::cluster {
 namespace {

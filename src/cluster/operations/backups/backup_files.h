@@ -27,8 +27,8 @@ class BackupFiles {
 
 runtime::ByteSource BackupTextSource(std::string text);
 
-// Reads a volume or an image layer from a node; see node/container_export.h. kUnimplemented: the
-// node's release has no backups.
+// Reads a volume or an image layer from a node; see node/containers/container_export.h.
+// kUnimplemented: the node's release has no backups.
 runtime::ByteSource ExportFromNode(const BackupJob& job, const std::string& node, const char* what,
                                    const std::string& name);
 

@@ -20,7 +20,7 @@
 #include "cluster/recovery/stopped_data_dir.h"
 #include "cluster/recovery/unfinished_restore.h"
 #include "cluster/serving/secret_file.h"
-#include "node/storage_volumes.h"
+#include "node/volumes/storage_volumes.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/manifest.h"

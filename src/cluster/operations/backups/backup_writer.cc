@@ -11,7 +11,7 @@
 #include "cluster/operations/backups/backup_files.h"
 #include "cluster/operations/backups/backup_hooks.h"
 #include "cluster/operations/backups/backup_images.h"
-#include "node/container_export.h"
+#include "node/containers/container_export.h"
 #include "store/snapshot_file.h"
 
 namespace skiff::cluster {

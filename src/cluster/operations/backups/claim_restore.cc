@@ -18,7 +18,7 @@
 #include "cluster/data_dir_mount.h"
 #include "cluster/operations/backups/volume_unpacker.h"
 #include "cluster/recovery/unfinished_restore.h"
-#include "node/storage_volumes.h"
+#include "node/volumes/storage_volumes.h"
 #include "runtime/file_tree.h"
 #include "runtime/rootless/id_mapping.h"
 

@@ -10,7 +10,7 @@
 #include "cluster/operations/backups/backup_inventory.h"
 #include "cluster/workers/cluster_nodes.h"
 #include "cluster/workers/server_leases.h"
-#include "node/container_export.h"
+#include "node/containers/container_export.h"
 #include "runtime/image/layer_transfer.h"
 #include "store/member_note.h"
 

@@ -18,7 +18,7 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "base/user_namespace.h"
-#include "node/sized_volume.h"
+#include "node/volumes/sized_volume.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/tar_reader.h"
 #include "runtime/rootless/id_mapping.h"

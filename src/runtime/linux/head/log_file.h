@@ -1,5 +1,5 @@
 /* A container's log file. The shim rotates it, so that it stays bounded while Skiff is stopped.
- * node/log_files.h describes the files, and reads them. */
+ * node/logs/log_files.h describes the files, and reads them. */
 #ifndef SKIFF_HEAD_LOG_FILE_H
 #define SKIFF_HEAD_LOG_FILE_H
 

@@ -1,0 +1,57 @@
+#include "node/config/config_file.h"
+
+#include <set>
+
+#include "api/codec.h"
+#include "api/yaml_tree.h"
+#include "base/read_file.h"
+
+namespace skiff::node {
+namespace {
+
+// Names and values are compared as text, so YAML must not turn 010 into 8, or ON into true.
+absl::Status CheckReadAsWritten(const api::YamlNode& node, bool is_key,
+                                std::set<const api::YamlNode*>* seen) {
+  using Type = api::YamlScalar::Type;
+  const Type type = node.scalar.type;
+  if (type == Type::kInteger || type == Type::kFloat || (is_key && type == Type::kBool)) {
+    const std::string read = is_key ? api::YamlKeyText(node.scalar) : node.scalar.text;
+    if (read == node.spelling) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat("line ", node.line + 1, ": YAML reads ",
+                                                   node.spelling, " as ", read, "; write \"",
+                                                   node.spelling, "\" in quotes"));
+  }
+  if (!seen->insert(&node).second) return absl::OkStatus();  // An alias.
+  const bool has_keys = node.type == api::YamlNode::Type::kMapping;
+  for (size_t i = 0; i < node.children.size(); ++i) {
+    SKIFF_RETURN_IF_ERROR(CheckReadAsWritten(*node.children[i], has_keys && i % 2 == 0, seen));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckReadAsWritten(const std::string& yaml) {
+  absl::Status result;
+  const auto check = [&result](const api::YamlNode& root, size_t /*nodes*/) {
+    std::set<const api::YamlNode*> seen;
+    result.Update(CheckReadAsWritten(root, /*is_key=*/false, &seen));
+    return absl::OkStatus();
+  };
+  // The text has been read already. Only JSON can fail here, and its numbers keep their text.
+  api::ParseYamlStream(
+      yaml, {}, [] {}, check)
+      .IgnoreError();
+  return result;
+}
+
+}  // namespace
+
+absl::StatusOr<api::JsonValue> ReadConfigFile(const std::string& path) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, ReadFileContents(path));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(yaml));
+  if (documents.empty()) return api::JsonValue();
+  if (documents.size() > 1) return absl::InvalidArgumentError("it must hold one YAML document");
+  SKIFF_RETURN_IF_ERROR(CheckReadAsWritten(yaml));
+  return api::JsonValue::Parse(documents[0]);
+}
+
+}  // namespace skiff::node
