@@ -41,6 +41,14 @@ def is_dask_phase_race(finding):
         for line in lines)
 
 
+def is_dask_lost_retry(finding):
+    """The handler that creates the components runs only in the phase Created. If it fails after
+    the Service exists, the other handler sets Running, and the worker group is never created."""
+    return finding["point"].startswith("lost-reply:") and re.search(
+        r"^write \d+: create services default/shop-scheduler \(201\)\nfault: ",
+        "\n".join(finding["timeline"]), re.MULTILINE)
+
+
 class PublishedControllers(unittest.TestCase):
     def explore(self, program, manifest, awaited, *options):
         scenario = f'"$SKIFF" apply -f {manifest} && "$SKIFF" wait --timeout 110s {awaited}'
@@ -55,7 +63,7 @@ class PublishedControllers(unittest.TestCase):
         self.assertRegex(report["summary"], r"\d (same|different|failed)")
         self.assertEqual([finding["point"] for finding in report["findings"]
                           if not (program.startswith(KOPF) and is_kopf_finalizer_bug(finding))
-                          and not is_kopf_status_bug(finding)
+                          and not is_kopf_status_bug(finding) and not is_dask_lost_retry(finding)
                           and not is_dask_phase_race(finding)], [])
 
     def test_kube_controller_manager(self):
