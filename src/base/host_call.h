@@ -31,8 +31,8 @@ class WithoutWriteSignals {
   sigset_t blocked_{};
 };
 
-// Whether this thread's stack has room for any call. False on the stack of a coroutine, whose size
-// is unknown.
+// Whether enough of this thread's stack is free for any call. False in a coroutine, whose stack
+// size is unknown.
 bool HasLargeStack();
 
 // Runs `call` on a new thread, waits for it, and rethrows its exception. If no thread can start,

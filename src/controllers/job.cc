@@ -273,11 +273,11 @@ class Round {
   // Passes a changed activeDeadlineSeconds on to the shims, which would enforce the old one.
   void UpdatePodDeadlines() {
     const std::string text = DeadlineText();
-    int room = observed_.room.creates;
+    int writes_left = observed_.room.creates;
     for (const api::ObjectPtr& pod : active_) {
       const auto told = pod->meta().annotations().find(client::kJobDeadlineAnnotation);
       if (told == pod->meta().annotations().end() || told->second == text) continue;
-      if (room-- <= 0) return;
+      if (writes_left-- <= 0) return;
       auto changed = pod->CopyAs<corev1::Pod>();
       (*changed->mutable_metadata()->mutable_annotations())[client::kJobDeadlineAnnotation] = text;
       plan_.writes.push_back(client::Write::Update(std::move(changed)));

@@ -37,7 +37,7 @@ class JobResult:
 @dataclass
 class JobOutput(JobResult):
     """A JobResult with the log and the output files of its last container. `file_errors` says, by
-    path, why an output is not in `files`. `log_error` is empty unless the log is incomplete."""
+    path, why an output is absent or incomplete. `log_error` is empty if the log is whole."""
 
     output: bytes = b""
     files: dict[str, bytes] = field(default_factory=dict, repr=False)
