@@ -8,7 +8,10 @@ target_compile_options(skiff_capi PRIVATE ${SKIFF_WARNINGS})
 target_link_libraries(skiff_capi PUBLIC skiff_cluster skiff_dashboard)
 skiff_unity(skiff_capi)
 
-set(rooms skiff_capi skiff_cluster skiff_worker skiff_node skiff_apiserver skiff_controllers skiff_scheduler
+# The modules that define a symbol of exports.map.
+set(exporting skiff_capi skiff_cluster skiff_server skiff_worker skiff_sdk)
+set(rooms ${exporting} skiff_harness skiff_operations skiff_extensions skiff_images skiff_datadir
+  skiff_loops skiff_node skiff_apiserver skiff_controllers skiff_scheduler
   skiff_network skiff_dns skiff_ingress skiff_runtime skiff_store skiff_streaming skiff_client
   skiff_raft skiff_http skiff_cel skiff_api skiff_pch
   skiff_dashboard skiff_proto skiff_base skiff_head_bytes)
@@ -26,8 +29,7 @@ foreach(function __cxa_atexit __cxa_thread_atexit)
   list(APPEND renames --redefine-sym=${function}=__wrap_${function})
 endforeach()
 set_target_properties(libskiff PROPERTIES LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
-target_link_libraries(libskiff PRIVATE -Wl,--whole-archive skiff_capi skiff_cluster
-  -Wl,--no-whole-archive)
+target_link_libraries(libskiff PRIVATE -Wl,--whole-archive ${exporting} -Wl,--no-whole-archive)
 
 set(script "CREATE ${CMAKE_BINARY_DIR}/libskiff.a\n")
 foreach(room IN LISTS rooms)

@@ -5,7 +5,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "capi/internal.h"
-#include "cluster/harness/fault_json.h"
+#include "harness/fault_json.h"
 
 using skiff::Fault;
 using skiff::capi::Check;
@@ -105,7 +105,7 @@ skiff_code skiff_assert_idle(skiff_cluster* cluster, int64_t ms, skiff_error** e
 skiff_code skiff_inject_fault(skiff_cluster* cluster, const char* fault, skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), Text("fault", fault)}));
-    SKIFF_ASSIGN_OR_RETURN(const Fault read, skiff::cluster::ParseFault(fault));
+    SKIFF_ASSIGN_OR_RETURN(const Fault read, skiff::harness::ParseFault(fault));
     return cluster->cluster->InjectFault(read);
   });
 }

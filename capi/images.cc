@@ -1,8 +1,8 @@
 #include "base/host_call.h"
 #include "base/status.h"
 #include "capi/internal.h"
-#include "cluster/workloads/image_definition.h"
-#include "cluster/workloads/image_inputs.h"
+#include "sdk/images/image_definition.h"
+#include "sdk/images/image_inputs.h"
 
 using skiff::capi::Check;
 using skiff::capi::CopyOut;
@@ -23,7 +23,7 @@ skiff_code skiff_image_build(skiff_cluster* cluster, const char* name_space, con
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), OptionalText("name_space", name_space),
                                  Text("definition", definition), Pointer("reference", reference)}));
     SKIFF_ASSIGN_OR_RETURN(const skiff::ImageDefinition image,
-                           skiff::cluster::ParseImageDefinitionText(definition));
+                           skiff::sdk::ParseImageDefinitionText(definition));
     const auto report = [on_progress, context](const std::string& text) {
       if (on_progress != nullptr) on_progress(context, text.data(), text.size());
     };
@@ -55,7 +55,7 @@ skiff_code skiff_image_pack_input(const char* path, int is_rootfs, int fd, char*
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Pointer("path", path), Pointer("digest", digest)}));
     SKIFF_ASSIGN_OR_RETURN(const std::string packed, skiff::GuardHostCall([&] {
-                             return skiff::cluster::PackBuildInput({path, is_rootfs != 0}, fd);
+                             return skiff::sdk::PackBuildInput({path, is_rootfs != 0}, fd);
                            }));
     *digest = CopyOut(packed);
     return absl::OkStatus();

@@ -1,7 +1,7 @@
 #include "base/status.h"
 #include "capi/event_queue.h"
 #include "capi/internal.h"
-#include "cluster/workloads/image_definition.h"
+#include "sdk/images/image_definition.h"
 
 using skiff::capi::Check;
 using skiff::capi::Guard;
@@ -146,7 +146,7 @@ skiff_code skiff_image_build_open(skiff_cluster* cluster, const char* name_space
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), OptionalText("name_space", name_space),
                                  Text("definition", definition), Pointer("stream", stream)}));
     SKIFF_ASSIGN_OR_RETURN(const skiff::ImageDefinition image,
-                           skiff::cluster::ParseImageDefinitionText(definition));
+                           skiff::sdk::ParseImageDefinitionText(definition));
     SKIFF_ASSIGN_OR_RETURN(const std::shared_ptr<Queue> queue, Queue::Make());
     auto made = std::make_unique<skiff_log_stream>();
     made->queue = queue;

@@ -5,7 +5,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "capi/internal.h"
-#include "cluster/membership/members_json.h"
+#include "server/membership/members_json.h"
 
 using skiff::capi::Check;
 using skiff::capi::Guard;
@@ -18,7 +18,7 @@ namespace {
 
 void Tell(const skiff::SnapshotInfo& info, char** summary) {
   if (summary == nullptr) return;
-  *summary = skiff::capi::CopyOut(skiff::cluster::ToJson(info));
+  *summary = skiff::capi::CopyOut(skiff::server::ToJson(info));
 }
 
 // A call about one member, by name.
@@ -91,7 +91,7 @@ skiff_code skiff_members(skiff_cluster* cluster, char** json, skiff_error** erro
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), Pointer("json", json)}));
     SKIFF_ASSIGN_OR_RETURN(const std::vector<skiff::MemberInfo> members,
                            cluster->cluster->Members());
-    *json = skiff::capi::CopyOut(skiff::cluster::ToJson(members));
+    *json = skiff::capi::CopyOut(skiff::server::ToJson(members));
     return absl::OkStatus();
   });
 }

@@ -4,8 +4,8 @@
 #include "base/status.h"
 #include "capi/internal.h"
 #include "capi/run_options.h"
-#include "cluster/workloads/job_cause.h"
-#include "cluster/workloads/run_plan.h"
+#include "sdk/jobs/job_cause.h"
+#include "sdk/jobs/run_plan.h"
 #include "skiff/jobs.h"
 
 using skiff::api::JsonValue;
@@ -21,10 +21,10 @@ using skiff::capi::Whole;
 
 namespace {
 
-absl::StatusOr<skiff::cluster::RunTarget> ReadRunTarget(absl::string_view name) {
-  if (name == "skiff") return skiff::cluster::RunTarget::kSkiff;
-  if (name == "simulated") return skiff::cluster::RunTarget::kSimulated;
-  if (name == "kubernetes") return skiff::cluster::RunTarget::kKubernetes;
+absl::StatusOr<skiff::sdk::RunTarget> ReadRunTarget(absl::string_view name) {
+  if (name == "skiff") return skiff::sdk::RunTarget::kSkiff;
+  if (name == "simulated") return skiff::sdk::RunTarget::kSimulated;
+  if (name == "kubernetes") return skiff::sdk::RunTarget::kKubernetes;
   return absl::InvalidArgumentError(
       "the argument `target` is not one of skiff, simulated, kubernetes");
 }
@@ -81,7 +81,7 @@ skiff_code skiff_job_plan(const char* target, const char* image, const char* con
     SKIFF_ASSIGN_OR_RETURN(
         const skiff::RunOptions run,
         skiff::capi::ReadRunArguments(image, command, options, inputs, input_count));
-    SKIFF_ASSIGN_OR_RETURN(const auto plan, skiff::cluster::PlanRun(run, kind));
+    SKIFF_ASSIGN_OR_RETURN(const auto plan, skiff::sdk::PlanRun(run, kind));
     std::string lines = plan.job;
     for (const std::string& secret : plan.secrets) lines.append("\n").append(secret);
     if (!plan.secrets.empty()) lines.append("\n").append(plan.start_patch);
@@ -105,8 +105,7 @@ skiff_code skiff_job_explain(const char* job, const char* last_pod, const char* 
     }
     skiff::JobResult result;
     result.reason = reason;
-    skiff::cluster::ExplainJobFailure(typed_job, last_pod != nullptr ? &typed_pod : nullptr,
-                                      &result);
+    skiff::sdk::ExplainJobFailure(typed_job, last_pod != nullptr ? &typed_pod : nullptr, &result);
     JsonValue out = JsonValue::Object();
     out.Member("cause") = JsonValue::String(result.cause);
     out.Member("message") = JsonValue::String(result.message);

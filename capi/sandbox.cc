@@ -2,7 +2,7 @@
 #include "base/status.h"
 #include "capi/internal.h"
 #include "capi/sandbox_options.h"
-#include "cluster/workloads/pod_sandbox.h"
+#include "sdk/sandboxes/pod_sandbox.h"
 
 using skiff::capi::Check;
 using skiff::capi::CopyOut;
@@ -23,7 +23,7 @@ absl::StatusOr<skiff::corev1::Pod> DecodeSandboxPod(const char* json) {
   return pod;
 }
 
-class CallbackLink final : public skiff::cluster::SandboxLink {
+class CallbackLink final : public skiff::sdk::SandboxLink {
  public:
   explicit CallbackLink(const skiff_sandbox_link& link) : link_(link) {}
 
@@ -137,7 +137,7 @@ skiff_code skiff_sandbox_manifest(const char* image, const char* options, int po
     SKIFF_ASSIGN_OR_RETURN(const skiff::SandboxOptions wanted,
                            skiff::capi::ReadSandboxOptions(image, options));
     SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
-                           skiff::cluster::ManifestOfSandbox(wanted, portable != 0));
+                           skiff::sdk::ManifestOfSandbox(wanted, portable != 0));
     *json = CopyOut(manifest);
     return absl::OkStatus();
   });
@@ -146,7 +146,7 @@ skiff_code skiff_sandbox_manifest(const char* image, const char* options, int po
 skiff_code skiff_sandbox_check(const char* pod, skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {
     SKIFF_ASSIGN_OR_RETURN(const skiff::corev1::Pod decoded, DecodeSandboxPod(pod));
-    return skiff::cluster::StateOfSandbox(decoded);
+    return skiff::sdk::StateOfSandbox(decoded);
   });
 }
 
@@ -159,7 +159,7 @@ skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbox_link* li
     }
     SKIFF_ASSIGN_OR_RETURN(const skiff::corev1::Pod decoded, DecodeSandboxPod(pod));
     return HandOverSandbox(
-        skiff::cluster::MakePodSandbox(decoded, std::make_shared<CallbackLink>(*link)), sandbox);
+        skiff::sdk::MakePodSandbox(decoded, std::make_shared<CallbackLink>(*link)), sandbox);
   });
 }
 

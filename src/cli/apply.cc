@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "cli/commands.h"
 #include "cli/targets.h"
-#include "cluster/objects/three_way.h"
+#include "sdk/objects/three_way.h"
 
 namespace skiff::cli {
 namespace {
@@ -29,14 +29,14 @@ absl::StatusOr<std::string> ApplyObject(ApiClient& client, const Target& target,
     meta.Erase("resourceVersion");  // The manifest may be what `get` printed.
     SKIFF_RETURN_IF_ERROR(client
                               .Call("POST", target.type.Path(target.name_space) + kApplyQuery,
-                                    cluster::WithLastApplied(object).ToString())
+                                    sdk::WithLastApplied(object).ToString())
                               .status());
     return "created";
   }
   SKIFF_RETURN_IF_ERROR(live.status());
   // Without a schema no list has a merge key, and the result is a JSON merge patch.
-  const JsonValue patch = cluster::ThreeWayPatch(
-      cluster::LastAppliedOf(*live), cluster::WithLastApplied(object), *live, target.type.schema);
+  const JsonValue patch = sdk::ThreeWayPatch(
+      sdk::LastAppliedOf(*live), sdk::WithLastApplied(object), *live, target.type.schema);
   SKIFF_ASSIGN_OR_RETURN(
       const ApiClient::Reply reply,
       client.Call("PATCH", target.Path() + kApplyQuery, patch.ToString(),

@@ -14,14 +14,12 @@
 #include "cli/api_client.h"
 #include "cli/backup_claim.h"
 #include "cli/running_cluster.h"
-#include "cluster/operations/backups/backup_restore.h"
-#include "cluster/operations/backups/backup_status.h"
-#include "cluster/operations/backups/claim_restore.h"
+#include "operations/backups/backup_restore.h"
+#include "operations/backups/backup_status.h"
+#include "operations/backups/claim_restore.h"
 
 namespace skiff::cli {
 namespace {
-
-namespace backups = skiff::cluster;
 
 struct BackupFlags {
   std::string config;
@@ -30,12 +28,12 @@ struct BackupFlags {
   std::string claim;
   std::string to;
   std::string kubeconfig;
-  backups::RestoreOptions restore;
+  operations::RestoreOptions restore;
 };
 
 struct OpenedBackups {
-  std::unique_ptr<backups::BackupDestination> destination;
-  std::vector<backups::StoredBackup> all;
+  std::unique_ptr<operations::BackupDestination> destination;
+  std::vector<operations::StoredBackup> all;
   std::string stale;  // Names a newer backup that is not in the destination.
 };
 
@@ -44,7 +42,7 @@ void PrintBackupWarnings(const std::vector<std::string>& warnings) {
 }
 
 absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
-  backups::BackupConfig config;
+  operations::BackupConfig config;
   config.directory = flags.from;
   std::string last_backup;
   if (flags.from.empty()) {
@@ -59,15 +57,16 @@ absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
         PrintBackupWarnings({"the cluster's last backup failed: " + failure});
       }
     }
-    SKIFF_ASSIGN_OR_RETURN(config, backups::ReadBackupConfig(path));
+    SKIFF_ASSIGN_OR_RETURN(config, operations::ReadBackupConfig(path));
   } else if (std::error_code error; !std::filesystem::is_directory(flags.from, error)) {
     return absl::NotFoundError("--from: " + flags.from + " is not a directory");
   }
-  OpenedBackups out{backups::OpenBackupDestination(config, nullptr), {}, ""};
-  SKIFF_ASSIGN_OR_RETURN(out.all, backups::ListBackups(out.destination.get()));
-  for (const std::string& name : last_backup.empty() ? backups::ReadNewerBackups(config.directory)
-                                                     : std::vector{last_backup}) {
-    const std::string absent = backups::DescribeAbsentBackup(out.all, name);
+  OpenedBackups out{operations::OpenBackupDestination(config, nullptr), {}, ""};
+  SKIFF_ASSIGN_OR_RETURN(out.all, operations::ListBackups(out.destination.get()));
+  for (const std::string& name : last_backup.empty()
+                                     ? operations::ReadNewerBackups(config.directory)
+                                     : std::vector{last_backup}) {
+    const std::string absent = operations::DescribeAbsentBackup(out.all, name);
     if (absent.empty()) continue;
     PrintBackupWarnings({"the newest " + absent});
     out.stale = name;
@@ -77,8 +76,8 @@ absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
 
 // A trial restore, or a machine that started empty after a loss, makes backups too, so the newest
 // may be the wrong one.
-absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::StoredBackup>& all,
-                                                   const std::string& name) {
+absl::StatusOr<operations::StoredBackup> ChooseBackup(
+    const std::vector<operations::StoredBackup>& all, const std::string& name) {
   const auto chosen = std::find_if(all.rbegin(), all.rend(), [&](const auto& one) {
     return name.empty() ? one.succeeded() : one.name == name;
   });
@@ -93,7 +92,7 @@ absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::St
   }
   if (!name.empty()) return *chosen;
   std::map<std::string, std::string> newest;  // By cluster and origin; a complete one if possible.
-  for (const backups::StoredBackup& other : all) {
+  for (const operations::StoredBackup& other : all) {
     if (other.state == "unfinished") continue;
     std::string& shown = newest[other.id.cluster + other.id.origin];
     if (shown.empty() || other.succeeded()) shown = other.name;
@@ -111,14 +110,14 @@ absl::StatusOr<backups::StoredBackup> ChooseBackup(const std::vector<backups::St
   return *chosen;
 }
 
-std::string BackupSize(const backups::BackupManifest& manifest) {
+std::string BackupSize(const operations::BackupManifest& manifest) {
   return absl::StrFormat("%.1fMi", static_cast<double>(manifest.Bytes()) / (1 << 20));
 }
 
 absl::Status BackupCreate(const BackupFlags& flags) {
   SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindRunningDataDir(flags.restore.data_dir));
   SKIFF_ASSIGN_OR_RETURN(const auto reply, ApiClient::OfMember(dir).Call("POST", "/backups", "{}"));
-  SKIFF_ASSIGN_OR_RETURN(const auto made, backups::BackupManifest::Decode(reply.body));
+  SKIFF_ASSIGN_OR_RETURN(const auto made, operations::BackupManifest::Decode(reply.body));
   PrintBackupWarnings(made.warnings);
   if (!made.errors.empty()) {
     return absl::DataLossError(
@@ -135,8 +134,8 @@ absl::Status BackupList(const BackupFlags& flags) {
   for (const auto& one : opened.all) width = std::max(width, static_cast<int>(one.name.size()));
   constexpr char kRow[] = "%-*s   %-10s   %-6s   %s\n";
   std::cout << absl::StrFormat(kRow, width, "NAME", "STATE", "CLAIMS", "SIZE");
-  for (const backups::StoredBackup& one : opened.all) {
-    const backups::BackupManifest& manifest = one.manifest;
+  for (const operations::StoredBackup& one : opened.all) {
+    const operations::BackupManifest& manifest = one.manifest;
     const bool known = !manifest.files.empty();
     const std::string claims = absl::StrCat(manifest.CopiedVolumes(), "/", manifest.volumes.size());
     std::cout << absl::StrFormat(kRow, width, one.name, one.state, known ? claims : "-",
@@ -148,7 +147,7 @@ absl::Status BackupList(const BackupFlags& flags) {
 absl::Status BackupVerify(const BackupFlags& flags) {
   SKIFF_ASSIGN_OR_RETURN(const OpenedBackups opened, OpenBackups(flags));
   SKIFF_ASSIGN_OR_RETURN(const auto backup, ChooseBackup(opened.all, flags.name));
-  SKIFF_RETURN_IF_ERROR(backups::VerifyBackup(opened.destination.get(), backup.manifest));
+  SKIFF_RETURN_IF_ERROR(operations::VerifyBackup(opened.destination.get(), backup.manifest));
   PrintBackupWarnings(backup.manifest.errors);
   PrintBackupWarnings(backup.manifest.warnings);
   if (flags.name.empty() && !opened.stale.empty()) {
@@ -169,7 +168,7 @@ absl::Status BackupVerify(const BackupFlags& flags) {
 absl::Status BackupRestore(const BackupFlags& flags) {
   SKIFF_ASSIGN_OR_RETURN(const OpenedBackups opened, OpenBackups(flags));
   SKIFF_ASSIGN_OR_RETURN(const auto backup, ChooseBackup(opened.all, flags.name));
-  const auto restored = backups::RestoreBackup(opened.destination.get(), backup, flags.restore);
+  const auto restored = operations::RestoreBackup(opened.destination.get(), backup, flags.restore);
   SKIFF_RETURN_IF_ERROR(Annotate(restored.status(), "cannot restore backup " + backup.name));
   PrintBackupWarnings(backup.manifest.errors);
   PrintBackupWarnings(backup.manifest.warnings);
@@ -189,18 +188,18 @@ absl::Status BackupRestore(const BackupFlags& flags) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<backups::RestoredClaim> RestoreOneClaim(const BackupFlags& flags,
-                                                       backups::BackupDestination* destination,
-                                                       const backups::BackupManifest& manifest) {
-  auto source = backups::FindClaimInBackup(manifest, flags.claim);
+absl::StatusOr<operations::RestoredClaim> RestoreOneClaim(
+    const BackupFlags& flags, operations::BackupDestination* destination,
+    const operations::BackupManifest& manifest) {
+  auto source = operations::FindClaimInBackup(manifest, flags.claim);
   if (absl::IsNotFound(source.status())) {
-    source = backups::FindClaimInBackup(manifest, "default/" + flags.claim);
+    source = operations::FindClaimInBackup(manifest, "default/" + flags.claim);
   }
   SKIFF_RETURN_IF_ERROR(source.status());
-  if (!flags.to.empty()) return backups::ExtractClaim(destination, manifest, *source, flags.to);
+  if (!flags.to.empty()) return operations::ExtractClaim(destination, manifest, *source, flags.to);
   SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindRunningDataDir(flags.restore.data_dir));
   SKIFF_ASSIGN_OR_RETURN(const auto target, FindClaimTarget(*source, dir, flags.kubeconfig));
-  return backups::RestoreClaim(destination, manifest, *source, target, dir);
+  return operations::RestoreClaim(destination, manifest, *source, target, dir);
 }
 
 absl::Status BackupRestoreClaim(const BackupFlags& flags) {

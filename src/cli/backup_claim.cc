@@ -26,20 +26,20 @@ class ClaimLookup {
         path_(namespace_path_ + "/persistentvolumeclaims/" + Escape(name_)) {}
 
   // A claim without a volume gets one on `node`.
-  absl::StatusOr<cluster::BackupVolume> Find(const std::string& node) {
+  absl::StatusOr<operations::BackupVolume> Find(const std::string& node) {
     SKIFF_RETURN_IF_ERROR(CheckUnused());
     SKIFF_ASSIGN_OR_RETURN(const std::string name, Bind(node));
     corev1::PersistentVolume volume;
     SKIFF_RETURN_IF_ERROR(Get("/api/v1/persistentvolumes/" + Escape(name), &volume));
     const std::optional<api::LocalPathVolume> local = api::LocalPathOf(volume);
     if (!local || !api::IsLocalPathHandle(local->handle) || !local->shared_directory.empty() ||
-        !cluster::IsBackupFileName(local->node)) {
+        !operations::IsBackupFileName(local->node)) {
       return absl::FailedPreconditionError(
           "its volume is not a local-path volume of a node: extract the files with --to");
     }
-    return cluster::BackupVolume{name_, local->handle, local->node,
-                                 local->enforces_size ? api::StorageCapacity(volume).Value() : 0,
-                                 ""};
+    return operations::BackupVolume{name_, local->handle, local->node,
+                                    local->enforces_size ? api::StorageCapacity(volume).Value() : 0,
+                                    ""};
   }
 
  private:
@@ -96,9 +96,9 @@ class ClaimLookup {
 
 }  // namespace
 
-absl::StatusOr<cluster::BackupVolume> FindClaimTarget(const cluster::BackupVolume& source,
-                                                      const std::string& data_dir,
-                                                      const std::string& kubeconfig) {
+absl::StatusOr<operations::BackupVolume> FindClaimTarget(const operations::BackupVolume& source,
+                                                         const std::string& data_dir,
+                                                         const std::string& kubeconfig) {
   const std::optional<RunningCluster> running = RunningClusterIn(data_dir);
   if (kubeconfig.empty() && !running) {
     const std::string path =

@@ -9,8 +9,8 @@
 #include "base/status.h"
 #include "cli/kubeconfig_file.h"
 #include "cli/running_cluster.h"
-#include "cluster/serving/client_ca_rotation.h"
 #include "http/client.h"
+#include "server/credentials/client_ca_rotation.h"
 
 namespace skiff::cli {
 namespace {
@@ -32,7 +32,7 @@ void AwaitNewRecord(const RunningCluster& before) {
 }
 
 absl::Status WriteRotatedKubeconfig(const std::string& data_dir, const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string kubeconfig, cluster::RotatedKubeconfig(data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::string kubeconfig, server::RotatedKubeconfig(data_dir));
   if (kubeconfig.empty()) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(MergeIntoKubeconfig(path, kubeconfig));
   std::cout << "wrote a valid administrator's certificate to " << path << "\n";
@@ -46,7 +46,7 @@ absl::Status RunRotation(const RotationFlags& flags) {
                            : running                 ? running->kubeconfig_path
                                                      : DefaultKubeconfigPath();
   SKIFF_RETURN_IF_ERROR(CheckKubeconfigFile(path));
-  const absl::Status rotated = cluster::RotateClientCa(data_dir);
+  const absl::Status rotated = server::RotateClientCa(data_dir);
   if (rotated.ok()) {
     std::cout << "rotated the client CA: earlier user certificates are no longer valid\n";
     if (running) AwaitNewRecord(*running);

@@ -13,7 +13,7 @@
 #include "cli/container_commands.h"
 #include "cli/exec_channels.h"
 #include "cli/pod_choice.h"
-#include "cluster/workloads/tree_copy.h"
+#include "sdk/sandboxes/tree_copy.h"
 
 namespace skiff::cli {
 namespace {
@@ -47,17 +47,16 @@ std::string PathInDirectory(const std::string& directory, const std::string& sou
 absl::StatusOr<std::vector<std::string>> CopyOverSession(UniqueFd socket, bool inward,
                                                          const std::string& local,
                                                          const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(
-      cluster::SessionFiles files,
-      cluster::SessionFiles::Open(cluster::SessionStream(std::move(socket)), ""));
+  SKIFF_ASSIGN_OR_RETURN(sdk::SessionFiles files,
+                         sdk::SessionFiles::Open(sdk::SessionStream(std::move(socket)), ""));
   if (inward) {
     const absl::StatusOr<FileInfo> existing = files.Stat(path);
     const bool into = absl::EndsWith(path, "/") || (existing.ok() && S_ISDIR(existing->mode));
-    return cluster::CopyTreeIn(files, local, into ? PathInDirectory(path, local) : path);
+    return sdk::CopyTreeIn(files, local, into ? PathInDirectory(path, local) : path);
   }
   std::error_code error;
   const bool into = absl::EndsWith(local, "/") || std::filesystem::is_directory(local, error);
-  return cluster::CopyTreeOut(files, path, into ? PathInDirectory(local, path) : local, INT64_MAX);
+  return sdk::CopyTreeOut(files, path, into ? PathInDirectory(local, path) : local, INT64_MAX);
 }
 
 }  // namespace
@@ -75,7 +74,7 @@ absl::Status Copy(const Common& common, const CopyOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(Session session, Session::Open(connection));
   SKIFF_ASSIGN_OR_RETURN(const api::JsonValue pod, PodOf(session, remote.pod));
   UniqueFd ours, relayed;
-  SKIFF_RETURN_IF_ERROR(cluster::MakeSessionSockets(&ours, &relayed));
+  SKIFF_RETURN_IF_ERROR(sdk::MakeSessionSockets(&ours, &relayed));
   SKIFF_ASSIGN_OR_RETURN(
       ExecChannels channels,
       ExecChannels::Open(session, pod,
@@ -94,7 +93,7 @@ absl::Status Copy(const Common& common, const CopyOptions& options) {
     skipped = CopyOverSession(std::move(ours), /*inward=*/to.has_value(),
                               from ? options.destination : options.source, remote.path);
   }
-  if (cluster::IsSessionBroken(skipped.status()) && !relay_status.ok()) {
+  if (sdk::IsSessionBroken(skipped.status()) && !relay_status.ok()) {
     return Annotate(relay_status, "cannot copy; that needs a running container on a Skiff node");
   }
   SKIFF_RETURN_IF_ERROR(skipped.status());

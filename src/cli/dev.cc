@@ -24,7 +24,7 @@
 #include "cli/service_notifier.h"
 #include "cli/session.h"
 #include "cli/stop_pods.h"
-#include "cluster/membership/server_name.h"
+#include "server/membership/server_name.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cli {
@@ -294,7 +294,7 @@ absl::Status Server(const ServerOptions& options) {
   }
   cluster.member.emplace();
   cluster.member->name =
-      options.name.empty() ? skiff::cluster::DefaultServerName(cluster.data_dir) : options.name;
+      options.name.empty() ? skiff::server::DefaultServerName(cluster.data_dir) : options.name;
   cluster.member->listen = options.peer_listen;
   cluster.member->advertise = options.peer_advertise;
   cluster.datastore = options.datastore;

@@ -88,7 +88,7 @@ absl::StatusOr<std::optional<runtime::RegistryCredential>> AskCredentialHelper(
 std::string CredentialHelperFor(const api::JsonValue& config, const ImageReference& image) {
   if (const api::JsonValue* const helpers = config.Find("credHelpers")) {
     for (const auto& [host, helper] : helpers->entries()) {
-      if (cluster::NormalizeCredentialKey(host) == image.registry) return helper.text();
+      if (worker::NormalizeCredentialKey(host) == image.registry) return helper.text();
     }
   }
   return config.TextOf("credsStore");
@@ -108,7 +108,7 @@ std::vector<runtime::RegistryCredential> DockerLoginsFor(const ImageReference& i
     warn(text.ok() ? "it is not a JSON object" : text.status().message());
     return {};
   }
-  cluster::PullCredentials found = cluster::CredentialsInDockerConfig(image, *config);
+  worker::PullCredentials found = worker::CredentialsInDockerConfig(image, *config);
   for (const std::string& problem : found.problems) warn(problem);
   if (const std::string helper = CredentialHelperFor(*config, image); !helper.empty()) {
     const std::string program = "docker-credential-" + helper;

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "cluster/nodes/images.h"
+#include "worker/nodes/images.h"
 
 namespace skiff::cli {
 

@@ -132,7 +132,7 @@ absl::Status RunApiServer(StandInFlags flags) {
   const StopSignals signals;
   SKIFF_ASSIGN_OR_RETURN(
       const std::unique_ptr<Cluster> opened,
-      cluster::OpenWithOverrides(std::move(settings.options), std::move(settings.overrides)));
+      server::OpenWithOverrides(std::move(settings.options), std::move(settings.overrides)));
   signals.Wait();
   return opened->Close(/*stop_pods=*/true);
 }

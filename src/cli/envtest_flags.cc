@@ -40,7 +40,7 @@ absl::StatusOr<std::string> ReadFlagFile(absl::string_view flag, const std::stri
   return text;
 }
 
-absl::Status TakeCertificates(StandInFlags& flags, cluster::ApiOverrides& overrides) {
+absl::Status TakeCertificates(StandInFlags& flags, server::ApiOverrides& overrides) {
   const std::string directory = flags.Take("cert-dir");
   const std::string usual = directory + "/apiserver.crt";
   const bool has_usual = !directory.empty() && access(usual.c_str(), F_OK) == 0;
@@ -66,7 +66,7 @@ absl::Status TakeCertificates(StandInFlags& flags, cluster::ApiOverrides& overri
   return absl::OkStatus();
 }
 
-absl::Status TakeTokenFlags(StandInFlags& flags, cluster::ApiOverrides& overrides) {
+absl::Status TakeTokenFlags(StandInFlags& flags, server::ApiOverrides& overrides) {
   const std::vector<std::string> issuers = flags.TakeList("service-account-issuer");
   if (!issuers.empty()) overrides.token_issuer = issuers.front();
   const std::string path = flags.Take("service-account-signing-key-file");
@@ -79,7 +79,7 @@ absl::Status TakeTokenFlags(StandInFlags& flags, cluster::ApiOverrides& override
   return absl::OkStatus();
 }
 
-absl::Status TakeAuthorization(StandInFlags& flags, cluster::ApiOverrides& overrides) {
+absl::Status TakeAuthorization(StandInFlags& flags, server::ApiOverrides& overrides) {
   const std::vector<std::string> modes = flags.TakeList("authorization-mode");
   overrides.always_allow = modes.empty();  // kube-apiserver's default.
   for (const std::string& mode : modes) {
@@ -94,7 +94,7 @@ absl::Status TakeAuthorization(StandInFlags& flags, cluster::ApiOverrides& overr
 }
 
 void TakeAdmission(StandInFlags& flags, ApiServerSettings& settings) {
-  const std::set<std::string> known = cluster::AdmissionPluginNames();
+  const std::set<std::string> known = server::AdmissionPluginNames();
   std::set<std::string>& off = settings.overrides.admission_off;
   off = {"NodeRestriction"};  // kube-apiserver does not enable it by default.
   for (const std::string& name : flags.TakeList("disable-admission-plugins")) {
@@ -121,7 +121,7 @@ void TakeNetwork(StandInFlags& flags, ClusterOptions& options) {
 }
 
 absl::Status ChooseControllers(ApiServerSettings& settings) {
-  std::set<std::string> off = cluster::ControllerNames();
+  std::set<std::string> off = server::ControllerNames();
   off.insert("scheduler");
   const std::set<std::string> known = off;
   for (const char* name : kApiServerControllers) off.erase(name);

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cluster/serving/api_overrides.h"
+#include "server/serving/api_overrides.h"
 
 namespace skiff::cli {
 
@@ -31,7 +31,7 @@ class StandInFlags {
 
 struct ApiServerSettings {
   ClusterOptions options;
-  cluster::ApiOverrides overrides;
+  server::ApiOverrides overrides;
   std::vector<std::string> warnings;  // About flags and plugins that have no effect.
 };
 

@@ -18,15 +18,15 @@
 #include "cli/compose/image_build.h"
 #include "cli/docker_login.h"
 #include "cli/running_cluster.h"
-#include "cluster/nodes/images.h"
-#include "cluster/workloads/image_inputs.h"
+#include "sdk/images/image_inputs.h"
+#include "worker/nodes/images.h"
 
 namespace skiff::cli {
 namespace {
 
 absl::StatusOr<std::unique_ptr<runtime::ImageStore>> OpenImagesOf(const std::string& given) {
   SKIFF_ASSIGN_OR_RETURN(const std::string data_dir, FindDataDir(given));
-  return cluster::OpenImages(data_dir);
+  return worker::OpenImages(data_dir);
 }
 
 // An image whose tag has moved on is known by its digests alone.
@@ -136,22 +136,22 @@ absl::Status ImageLoad(const ImageOptions& options) {
 }
 
 absl::Status ImageImport(const ImageOptions& options) {
-  SKIFF_RETURN_IF_ERROR(cluster::CheckNewImageName(options.name).status());
+  SKIFF_RETURN_IF_ERROR(sdk::CheckNewImageName(options.name).status());
   SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
   runtime::ByteSource tar = runtime::ReadFrom(STDIN_FILENO);
   if (options.file != "-") {
-    SKIFF_ASSIGN_OR_RETURN(tar, cluster::LocalInputs().Open({options.file, /*is_rootfs=*/true}));
+    SKIFF_ASSIGN_OR_RETURN(tar, sdk::LocalInputs().Open({options.file, /*is_rootfs=*/true}));
   }
-  cluster::ImageConfig config;
+  sdk::ImageConfig config;
   if (!options.command.empty()) config.SetCommand(options.command);
-  const auto name = cluster::ImportRootfs(store.get(), tar, std::move(config), {options.name});
+  const auto name = sdk::ImportRootfs(store.get(), tar, std::move(config), {options.name});
   if (!name.ok()) return Annotate(name.status(), "cannot import " + options.file);
   return PrintStoredImage("imported", *store, *name);
 }
 
 absl::Status ImageBuild(const ImageOptions& options) {
   compose::Build build;
-  SKIFF_ASSIGN_OR_RETURN(build.image, cluster::CheckNewImageName(options.name));
+  SKIFF_ASSIGN_OR_RETURN(build.image, sdk::CheckNewImageName(options.name));
   build.context = options.context;
   build.dockerfile = options.file;
   build.target = options.target;
@@ -178,12 +178,12 @@ absl::Status ImageSave(const ImageOptions& options) {
 
 absl::Status ImagePush(const ImageOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
-  SKIFF_ASSIGN_OR_RETURN(const auto puller, cluster::MakePuller(store.get(), options.registries));
+  SKIFF_ASSIGN_OR_RETURN(const auto puller, worker::MakePuller(store.get(), options.registries));
   runtime::PushRequest request;
   request.image = options.source;
   SKIFF_ASSIGN_OR_RETURN(
       const std::string name,
-      cluster::CheckNewImageName(options.name.empty() ? request.image : options.name));
+      sdk::CheckNewImageName(options.name.empty() ? request.image : options.name));
   SKIFF_ASSIGN_OR_RETURN(request.destination, ParseReference(name));
   if (request.destination.registry == runtime::kClusterRegistry) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -214,7 +214,7 @@ absl::Status ImageList(const ImageOptions& options) {
 
 absl::Status ImagePull(const ImageOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
-  SKIFF_ASSIGN_OR_RETURN(const auto puller, cluster::MakePuller(store.get(), options.registries));
+  SKIFF_ASSIGN_OR_RETURN(const auto puller, worker::MakePuller(store.get(), options.registries));
   // Credential helpers must not inherit the blocked signals.
   std::map<std::string, std::vector<runtime::RegistryCredential>> logins;
   for (const std::string& name : options.images) {

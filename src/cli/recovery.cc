@@ -6,12 +6,12 @@
 
 #include "absl/strings/str_join.h"
 #include "base/status.h"
-#include "cluster/recovery/stopped_data_dir.h"
+#include "operations/recovery/stopped_data_dir.h"
 
 namespace skiff::cli {
 namespace {
 
-using skiff::cluster::StoppedDataDir;
+using skiff::operations::StoppedDataDir;
 
 struct RecoveryFlags {
   std::string data_dir;

@@ -12,7 +12,7 @@
 #include "api/resource.h"
 #include "base/status.h"
 #include "cli/running_cluster.h"
-#include "cluster/objects/kind_name.h"
+#include "sdk/objects/kind_name.h"
 
 namespace skiff::cli {
 namespace {
@@ -118,7 +118,7 @@ absl::StatusOr<std::vector<ResourceType>> Session::DiscoverExtensions() {
 }
 
 absl::StatusOr<std::vector<ResourceType>> Session::Resolve(const std::string& written) {
-  const absl::StatusOr<const api::ResourceInfo*> known = cluster::ResolveKind(written);
+  const absl::StatusOr<const api::ResourceInfo*> known = sdk::ResolveKind(written);
   if (known.ok()) return std::vector<ResourceType>{BuiltInType(**known)};
   const std::string lower = absl::AsciiStrToLower(written);
   SKIFF_ASSIGN_OR_RETURN(const std::vector<ResourceType> extensions, DiscoverExtensions());

@@ -20,7 +20,7 @@
 #include "base/status.h"
 #include "cli/test_process.h"
 #include "client/remote/kubeconfig.h"
-#include "cluster/harness/process_activity.h"
+#include "harness/process_activity.h"
 
 namespace skiff::cli {
 namespace {
@@ -137,7 +137,7 @@ int TestCluster::NextSignal(int timeout_ms) const {
 
 absl::Status StartTestCluster(const TestClusterOptions& options, int parent, bool watch_stdin) {
   const int first_parent = getppid();
-  if (parent != 0 && cluster::HasProcessEnded(parent)) {
+  if (parent != 0 && harness::HasProcessEnded(parent)) {
     return absl::NotFoundError(absl::StrCat("--parent: there is no process ", parent));
   }
   // A SIGKILL for the test's process group would leave the temporary directory behind. Only the
@@ -156,7 +156,7 @@ absl::Status StartTestCluster(const TestClusterOptions& options, int parent, boo
   dup2(UniqueFd(open("/dev/null", O_WRONLY | O_CLOEXEC)).get(), STDOUT_FILENO);
   pollfd sources[] = {{test.signals.get(), POLLIN, 0},
                       {watch_stdin ? STDIN_FILENO : -1, POLLIN, 0}};
-  while (parent != 0 ? !cluster::HasProcessEnded(parent) : getppid() == first_parent) {
+  while (parent != 0 ? !harness::HasProcessEnded(parent) : getppid() == first_parent) {
     if (poll(sources, 2, kParentPollMs) <= 0) continue;
     if (sources[0].revents != 0 && test.NextSignal(0) != SIGCHLD) break;
     char ignored[512];

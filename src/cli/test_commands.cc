@@ -11,7 +11,7 @@
 #include "cli/session.h"
 #include "cli/test_cluster.h"
 #include "cli/test_explore.h"
-#include "cluster/harness/test_routes.h"
+#include "harness/test_routes.h"
 
 namespace skiff::cli {
 namespace {
@@ -42,7 +42,7 @@ absl::StatusOr<JsonValue> CallTestApi(const ControlArguments& args, const std::s
                                       const std::string& path, const std::string& body = "") {
   SKIFF_ASSIGN_OR_RETURN(Session session, Session::Open(args.common));
   const auto reply =
-      session.client().Call(method, absl::StrCat(cluster::kTestApiPrefix, path), body);
+      session.client().Call(method, absl::StrCat(harness::kTestApiPrefix, path), body);
   // Only a cluster without the API answers in plain text.
   if (absl::StartsWith(reply.status().message(), "the server answered 40")) {
     return absl::FailedPreconditionError(

@@ -18,7 +18,7 @@
 #include "base/thread.h"
 #include "cli/session.h"
 #include "cli/test_process.h"
-#include "cluster/harness/test_routes.h"
+#include "harness/test_routes.h"
 
 namespace skiff::cli {
 namespace {
@@ -139,8 +139,8 @@ class ExploreCommand {
     SKIFF_ASSIGN_OR_RETURN(const std::string replay,
                            ReplayTemplate(options_, test_.cluster->seed()));
     plan.Member("client") = MemberOf(client, "name");
-    plan.Member("faults") = cluster::JsonStringArray(options_.faults);
-    plan.Member("ignore") = cluster::JsonStringArray(options_.ignore);
+    plan.Member("faults") = harness::JsonStringArray(options_.faults);
+    plan.Member("ignore") = harness::JsonStringArray(options_.ignore);
     plan.Member("replay") = JsonValue::String(options_.replay);
     plan.Member("replayCommand") = JsonValue::String(replay);
     return Call("POST", "/exploration", plan).status();

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "cli/commands.h"
 #include "cli/targets.h"
-#include "cluster/objects/wait_condition.h"
+#include "sdk/objects/wait_condition.h"
 
 namespace skiff::cli {
 namespace {
@@ -33,7 +33,7 @@ class Countdown {
 class CollectionWaiter {
  public:
   CollectionWaiter(const std::vector<Target>& targets, const std::string& condition,
-                   cluster::WaitCondition wanted, bool quiet)
+                   sdk::WaitCondition wanted, bool quiet)
       : type_(targets[0].type),
         path_(type_.Path(targets[0].name_space)),
         condition_(condition),
@@ -138,7 +138,7 @@ class CollectionWaiter {
   const ResourceType type_;
   const std::string path_;
   const std::string condition_;
-  const cluster::WaitCondition wanted_;
+  const sdk::WaitCondition wanted_;
   const bool quiet_;
   std::string query_;
   std::map<std::string, State> pending_;
@@ -148,8 +148,7 @@ class CollectionWaiter {
 // `timeout` is for all objects together.
 absl::Status WaitForObjects(ApiClient& client, const std::vector<Target>& targets,
                             const std::string& condition, absl::Duration timeout, bool quiet) {
-  SKIFF_ASSIGN_OR_RETURN(const cluster::WaitCondition wanted,
-                         cluster::WaitCondition::Parse(condition));
+  SKIFF_ASSIGN_OR_RETURN(const sdk::WaitCondition wanted, sdk::WaitCondition::Parse(condition));
   const Countdown countdown(timeout);
   std::map<std::string, std::vector<Target>> collections;
   for (const Target& target : targets) {
@@ -181,7 +180,7 @@ absl::StatusOr<std::string> DeleteRequestBody(const DeleteOptions& options) {
 absl::Status Wait(const Common& common, const WaitOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(const absl::Duration timeout,
                          ParseDurationFlag("--timeout", options.timeout));
-  SKIFF_RETURN_IF_ERROR(cluster::WaitCondition::Parse(options.condition).status());
+  SKIFF_RETURN_IF_ERROR(sdk::WaitCondition::Parse(options.condition).status());
   SKIFF_ASSIGN_OR_RETURN(Session session, Session::Open(common));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<Target> targets,
                          SelectObjects(session, options.selection, "wait for"));

@@ -1,16 +1,12 @@
 #include "skiff/cluster.h"
 
 #include "base/exit_status.h"
-#include "base/notification.h"
 #include "base/paths.h"
 #include "base/status.h"
-#include "cluster/harness/test_api.h"
 #include "cluster/local_cluster.h"
-#include "cluster/objects/log_stream.h"
-#include "cluster/objects/subscription.h"
-#include "cluster/operations/backups/backups.h"
-#include "cluster/serving/client_ca_rotation.h"
-#include "cluster/workloads/job_result.h"
+#include "harness/test_api.h"
+#include "operations/backups/backups.h"
+#include "server/credentials/client_ca_rotation.h"
 
 namespace skiff {
 namespace cluster {
@@ -92,31 +88,6 @@ absl::StatusOr<std::vector<std::string>> LocalCluster::LoadImage(const std::stri
   });
 }
 
-absl::Status LocalCluster::Wait(const ObjectRef& object, const std::string& condition,
-                                absl::Duration timeout) {
-  return Inside(
-      [&] { return Told(Explained(objects_->Wait(object, condition, timeout), object, timeout)); });
-}
-
-absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::Watch(
-    const ListQuery& query, std::function<void(WatchEvent)> on_event,
-    std::function<void(absl::Status)> on_end) {
-  return Inside([&]() -> absl::StatusOr<std::unique_ptr<Subscription>> {
-    if (on_event == nullptr) return absl::InvalidArgumentError("on_event: want a function");
-    SKIFF_ASSIGN_OR_RETURN(const api::ResourceInfo* resource, objects_->Resolve(query.kind));
-    SKIFF_RETURN_IF_ERROR(CheckSelectors(query, *resource));
-    client::ListOptions options;
-    if (resource->namespaced) options.name_space = query.name_space;
-    options.label_selector = query.label_selector;
-    options.field_selector = query.field_selector;
-    return streams_.Open(std::move(on_end), [&](OpenStreams::OnEnd end) {
-      return absl::StatusOr<std::unique_ptr<Subscription>>(
-          Subscribe(client(), front_.get(), *resource, std::move(options), std::move(on_event),
-                    std::move(end)));
-    });
-  });
-}
-
 absl::StatusOr<std::string> LocalCluster::TestRequest(const std::string& method,
                                                       const std::string& path,
                                                       const std::string& body) {
@@ -158,52 +129,11 @@ void LocalCluster::EndCalls(const absl::Status& why) {
 // Where closing would wait for itself.
 bool LocalCluster::InCallback() const {
   return (front_ != nullptr && front_->InLoop()) || CallbackScope::InOne() ||
-         CustomController::Calling(objects_.get());
-}
-
-absl::StatusOr<std::unique_ptr<Subscription>> LocalCluster::FollowLogs(
-    const LogQuery& query, std::function<void(std::string)> on_data,
-    std::function<void(absl::Status)> on_end) {
-  return Inside([&] {
-    return streams_.Open(std::move(on_end), [&](OpenStreams::OnEnd end) {
-      return StartLogs(*objects_, AllNodes(), front_.get(), query, std::move(on_data),
-                       std::move(end));
-    });
-  });
-}
-
-absl::StatusOr<std::string> LocalCluster::Logs(const LogQuery& query) {
-  LogQuery once = query;
-  once.follow = false;
-  struct State {
-    Notification ended;
-    std::string data;
-    absl::Status status;
-  } state;
-  return Inside([&]() -> absl::StatusOr<std::string> {
-    SKIFF_ASSIGN_OR_RETURN(const auto stream, StartLogs(
-                                                  *objects_, AllNodes(), front_.get(), once,
-                                                  [&](std::string data) { state.data += data; },
-                                                  [&](absl::Status status) {
-                                                    state.status = std::move(status);
-                                                    state.ended.Notify();
-                                                  }));
-    state.ended.WaitForNotification();
-    SKIFF_RETURN_IF_ERROR(state.status);
-    return std::move(state.data);
-  });
-}
-
-absl::StatusOr<JobResult> LocalCluster::WaitJob(const ObjectRef& job, absl::Duration timeout) {
-  return Inside([&]() -> absl::StatusOr<JobResult> {
-    auto result = WaitForJob(*objects_, job, timeout);
-    if (!result.ok()) return Told(Explained(result.status(), job, timeout));
-    return result;
-  });
+         extensions::CustomController::Calling(objects_.get());
 }
 
 absl::StatusOr<std::unique_ptr<Cluster>> OpenWithOverrides(ClusterOptions options,
-                                                           ApiOverrides overrides) {
+                                                           server::ApiOverrides overrides) {
   // This file is read again while the cluster runs.
   options.authentication_config = AbsolutePathOf(options.authentication_config);
   auto opened = std::make_unique<LocalCluster>(std::move(options), std::move(overrides));
@@ -214,7 +144,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> OpenWithOverrides(ClusterOptions option
 }  // namespace cluster
 
 absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Open(ClusterOptions options) {
-  return cluster::OpenWithOverrides(std::move(options), {});
+  return server::OpenWithOverrides(std::move(options), {});
 }
 
 }  // namespace skiff

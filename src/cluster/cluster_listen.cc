@@ -2,54 +2,56 @@
 #include "absl/strings/str_cat.h"
 #include "apiserver/rest/server.h"
 #include "base/status.h"
-#include "cluster/harness/test_api.h"
+#include "client/remote/worker_protocol.h"
 #include "cluster/local_cluster.h"
-#include "cluster/serving/client_ca_rotation.h"
-#include "cluster/serving/sign_in.h"
-#include "cluster/workers/join_token_records.h"
-#include "cluster/workers/node_enrollment.h"
-#include "cluster/workers/server_leases.h"
+#include "harness/test_api.h"
 #include "http/bind.h"
+#include "server/control_plane/server_leases.h"
+#include "server/credentials/client_ca_rotation.h"
+#include "server/credentials/join_token_records.h"
+#include "server/serving/sign_in.h"
+#include "server/workers/node_enrollment.h"
 
 namespace skiff::cluster {
 
 std::string LocalCluster::kubeconfig() const {
-  if (!certificates_) return Kubeconfig(url_, nullptr);
-  ApiCertificates certificates = *certificates_;
+  if (!certificates_) return server::Kubeconfig(url_, nullptr);
+  server::ApiCertificates certificates = *certificates_;
   // A forked child must not take the lock that another thread may have held.
   if (const auto ca = inherited() ? nullptr : client_ca_->current(); ca && ca->number != 0) {
     certificates.admin = ca->admin;
   }
-  return Kubeconfig(url_, &certificates);
+  return server::Kubeconfig(url_, &certificates);
 }
 
 // The host at which other members, or else clients, reach this process.
 std::string LocalCluster::ReachedAt() const {
   if (!identity_ && options_.listen.empty()) return "";
-  const auto address = ParseListen(identity_ ? identity_->address : options_.listen);
+  const auto address = server::ParseListen(identity_ ? identity_->address : options_.listen);
   return address.ok() ? address->host : "";
 }
 
 // `bound` is the "HOST:PORT" that http::Bind has returned for `where`.
-void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& bound) {
+void LocalCluster::AcceptWorkers(const server::ListenAddress& where, const std::string& bound) {
   if (where.in_the_clear || control_plane_ == nullptr) return;
-  WorkerRoutesOptions routes{authority_,
-                             {{client::kNetworkSetting, network_.Encode()}},
-                             control_plane_.get(),
-                             nodes_->images(),
-                             all_nodes_->origin()};
-  if (options_.ipv6_routed) routes.settings[kIpv6RoutedSetting] = "true";
-  worker_routes_ = std::make_unique<WorkerRoutes>(std::move(routes));
+  server::WorkerRoutesOptions routes{authority_,
+                                     {{client::kNetworkSetting, network_.Encode()}},
+                                     control_plane_.get(),
+                                     nodes_->images(),
+                                     all_nodes_->origin()};
+  if (options_.ipv6_routed) routes.settings[client::kIpv6RoutedSetting] = "true";
+  worker_routes_ = std::make_unique<server::WorkerRoutes>(std::move(routes));
   api_threads_->SetWorkerRoutes(worker_routes_.get());
   // The test API signs its clients' certificates with the CA of the start.
   if (admin_loop_ != nullptr && virtual_time_ == nullptr && !options_.test_api) {
-    client_ca_rotation_ = std::make_shared<ClientCaRotation>(ClientCaRotationOptions{
-        client_ca_, control_plane_.get(), admin_loop_.get(), url_,
-        [this] { api_threads_->OnClientCaChange(); }, Logger(sink_, "authentication")});
+    client_ca_rotation_ =
+        std::make_shared<server::ClientCaRotation>(server::ClientCaRotationOptions{
+            client_ca_, control_plane_.get(), admin_loop_.get(), url_,
+            [this] { api_threads_->OnClientCaChange(); }, Logger(sink_, "authentication")});
   }
   api_threads_->SetClientCa(client_ca_.get(), client_ca_rotation_.get());
   const bool everywhere = where.host == "0.0.0.0" || where.host == "::";
-  const absl::Status saved = SaveApiAddress(
+  const absl::Status saved = server::SaveApiAddress(
       home_->path(), everywhere ? "localhost" + bound.substr(bound.rfind(':')) : bound);
   if (!saved.ok()) {
     Logger(sink_, "workers")
@@ -57,8 +59,8 @@ void LocalCluster::AcceptWorkers(const ListenAddress& where, const std::string& 
   }
   if (!identity_) return;
   const std::string& host = everywhere ? identity_->address : bound;
-  PublishServerAddress(Served(), front_.get(), identity_->name,
-                       host.substr(0, host.rfind(':')) + bound.substr(bound.rfind(':')));
+  server::PublishServerAddress(Served(), front_.get(), identity_->name,
+                               host.substr(0, host.rfind(':')) + bound.substr(bound.rfind(':')));
 }
 
 absl::Status LocalCluster::Listen() {
@@ -66,7 +68,7 @@ absl::Status LocalCluster::Listen() {
     if (options_.authentication_config.empty()) return absl::OkStatus();
     return absl::InvalidArgumentError("authentication_config needs the option listen");
   }
-  SKIFF_ASSIGN_OR_RETURN(const ListenAddress where, ParseListen(options_.listen));
+  SKIFF_ASSIGN_OR_RETURN(const server::ListenAddress where, server::ParseListen(options_.listen));
   SKIFF_ASSIGN_OR_RETURN(const std::optional<TlsContext> tls, ApiTls(where));
   SKIFF_ASSIGN_OR_RETURN(access_, ApiAccess());
   auto bound = apiserver::http::Bind(where.address);
@@ -76,13 +78,13 @@ absl::Status LocalCluster::Listen() {
   SKIFF_RETURN_IF_ERROR(bound.status());
   url_ = absl::StrCat(tls ? "https://" : "http://", bound->address);
   SKIFF_ASSIGN_OR_RETURN(apiserver::FrontProxy front_proxy,
-                         MakeFrontProxy(authority_, SystemClock().Now()));
+                         server::MakeFrontProxy(authority_, SystemClock().Now()));
   front_proxy.client_authority_pem = client_ca_->current()->authority.certificate_pem;
   collector_->SetFrontProxy(std::make_shared<const apiserver::FrontProxy>(front_proxy));
-  api_threads_ = std::make_unique<ApiThreads>(
+  api_threads_ = std::make_unique<server::ApiThreads>(
       tls, access_, std::make_shared<const apiserver::FrontProxy>(std::move(front_proxy)),
       AllNodes(), &metrics_);
-  image_routes_ = std::make_unique<ImageRoutes>(images_.get(), client());
+  image_routes_ = std::make_unique<images::ImageRoutes>(images_.get(), client());
   api_threads_->SetExtraRoutes(image_routes_.get());
   api_threads_->SetTestHooks(test_api_.get());
   AcceptWorkers(where, bound->address);
@@ -108,16 +110,16 @@ absl::Status LocalCluster::Listen() {
   return absl::OkStatus();
 }
 
-void LocalCluster::ServeBy(int member, const std::string& address, ControlPlane* plane) {
+void LocalCluster::ServeBy(int member, const std::string& address, server::ControlPlane* plane) {
   api_threads_->Serve(member, address, plane == nullptr ? nullptr : &plane->server(),
                       [plane] { return plane->leads(); });
 }
 
 // None: it speaks in the clear.
-absl::StatusOr<std::optional<TlsContext>> LocalCluster::ApiTls(const ListenAddress& where) {
+absl::StatusOr<std::optional<TlsContext>> LocalCluster::ApiTls(const server::ListenAddress& where) {
   if (where.in_the_clear) return std::nullopt;
-  SKIFF_ASSIGN_OR_RETURN(
-      certificates_, MakeApiCertificates(authority_, where.host, SystemClock().Now(), network_));
+  SKIFF_ASSIGN_OR_RETURN(certificates_, server::MakeApiCertificates(authority_, where.host,
+                                                                    SystemClock().Now(), network_));
   TlsOptions options;
   options.identity = overrides_.serving.value_or(certificates_->server);
   options.authorities_pem = certificates_->authority_pem + overrides_.client_ca_pem;
@@ -132,7 +134,7 @@ absl::StatusOr<std::shared_ptr<const apiserver::http::Access>> LocalCluster::Api
   access->authorizer = authorizer_;
   access->audit_log = audit_log_;
   if (!options_.token_auth_file.empty()) {
-    SKIFF_ASSIGN_OR_RETURN(access->authenticator, ReadTokens(options_.token_auth_file));
+    SKIFF_ASSIGN_OR_RETURN(access->authenticator, server::ReadTokens(options_.token_auth_file));
   }
   access->authenticator.SetCertificates(
       [ca = client_ca_](const TlsSession& tls) { return ca->Identify(tls); });
@@ -140,7 +142,7 @@ absl::StatusOr<std::shared_ptr<const apiserver::http::Access>> LocalCluster::Api
   const auto state = [plane = control_plane_.get(), group = group_.get()] {
     return plane != nullptr ? plane->server().snapshot() : group->Latest();
   };
-  SKIFF_RETURN_IF_ERROR(ConfigureSignIn(
+  SKIFF_RETURN_IF_ERROR(server::ConfigureSignIn(
       {options_.authentication_config, network_.TokenIssuer(), network_.domain, state},
       Logger(sink_, "authentication"), &access->authenticator));
   return access;

@@ -2,27 +2,29 @@
 #include "api/conditions.h"
 #include "apiserver/auth/role_authorizer.h"
 #include "base/status.h"
-#include "cluster/control_plane/network_settings.h"
-#include "cluster/data_dir_mount.h"
-#include "cluster/extensions/custom_admission.h"
-#include "cluster/extensions/custom_scheduler.h"
-#include "cluster/harness/auto_advance.h"
-#include "cluster/harness/test_api.h"
+#include "client/remote/worker_protocol.h"
 #include "cluster/local_cluster.h"
-#include "cluster/objects/await.h"
-#include "cluster/operations/backups/backups.h"
-#include "cluster/operations/manifests/manifest_directory.h"
 #include "cluster/option_checks.h"
-#include "cluster/recovery/stopped_data_dir.h"
-#include "cluster/serving/client_ca_rotation.h"
-#include "cluster/workers/image_fetch.h"
+#include "datadir/data_dir_mount.h"
+#include "datadir/store_path.h"
+#include "extensions/custom_admission.h"
+#include "extensions/custom_scheduler.h"
+#include "harness/auto_advance.h"
+#include "harness/test_api.h"
 #include "http/bind.h"
+#include "loops/await.h"
+#include "operations/backups/backups.h"
+#include "operations/manifests/manifest_directory.h"
+#include "operations/recovery/stopped_data_dir.h"
+#include "server/credentials/client_ca_rotation.h"
+#include "server/membership/network_settings.h"
+#include "server/workers/member_images.h"
 
 namespace skiff::cluster {
 namespace {
 
-LocalNodesOptions NodeOptionsFrom(const ClusterOptions& options) {
-  LocalNodesOptions nodes;
+worker::LocalNodesOptions NodeOptionsFrom(const ClusterOptions& options) {
+  worker::LocalNodesOptions nodes;
   nodes.count = options.nodes;
   if (options.member.has_value()) nodes.prefix = options.member->name + "-";
   nodes.runtime = options.runtime;
@@ -47,20 +49,21 @@ absl::Status LocalCluster::Start() {
                          node::PodRules::Load(options_.pod_rules, options_.auto_complete));
   const auto armed = std::make_shared<std::atomic<bool>>(false);
   SKIFF_ASSIGN_OR_RETURN(apiserver::AdmissionPlugins hooks,
-                         HostedAdmission(options_.extensions.admission, armed));
+                         extensions::HostedAdmission(options_.extensions.admission, armed));
   SKIFF_RETURN_IF_ERROR(OpenFiles());
   SKIFF_RETURN_IF_ERROR(MakeLoops());
   SKIFF_RETURN_IF_ERROR(OpenControlPlane(apiserver::DefaultAdmission(std::move(hooks))));
   MakeDrivenClient();
-  objects_ = std::make_unique<Objects>(client(), front_.get());
+  objects_ = std::make_unique<sdk::Objects>(client(), front_.get());
   SKIFF_RETURN_IF_ERROR(AwaitBootstrap());
-  if (overrides_.bare) SKIFF_RETURN_IF_ERROR(RemoveSkiffObjects(*objects_));
-  SKIFF_RETURN_IF_ERROR(MakeRuntimeClasses(options_.extensions.runtimes, objects_.get()));
+  if (overrides_.bare) SKIFF_RETURN_IF_ERROR(server::RemoveSkiffObjects(*objects_));
+  SKIFF_RETURN_IF_ERROR(
+      extensions::MakeRuntimeClasses(options_.extensions.runtimes, objects_.get()));
   *armed = true;
   if (options_.test_api) MakeTestApi();
   SKIFF_RETURN_IF_ERROR(MakeControllers());
   SKIFF_RETURN_IF_ERROR(OpenManifestDirectory());
-  LocalNodesOptions nodes = NodeOptionsFrom(options_);
+  worker::LocalNodesOptions nodes = NodeOptionsFrom(options_);
   nodes.pod_rules = pod_rules;
   nodes.home = home_->path();
   nodes.api_in_pods = api_in_pods_;
@@ -74,9 +77,9 @@ absl::Status LocalCluster::Start() {
   }
   SKIFF_RETURN_IF_ERROR(StartNodes(std::move(nodes)));
   collector_->SetNodes(AllNodes());
-  images_ = std::make_unique<ImageService>(
-      ImageServiceOptions{nodes_->puller(), AllNodes(), front_.get(), objects_.get(),
-                          options_.runtime == RuntimeKind::kFake});
+  images_ = std::make_unique<images::ImageService>(
+      images::ImageServiceOptions{nodes_->puller(), AllNodes(), front_.get(), objects_.get(),
+                                  options_.runtime == RuntimeKind::kFake});
   MakeHarness();
   SKIFF_RETURN_IF_ERROR(Listen());
   const bool settles = group_ != nullptr && virtual_time_ != nullptr;
@@ -95,7 +98,7 @@ absl::Status LocalCluster::Start() {
                                            front_.get(), &metrics_, keys_, authority_}));
   }
   if (options_.auto_advance) {
-    auto_advance_ = std::make_shared<AutoAdvance>(AutoAdvance::Parts{
+    auto_advance_ = std::make_shared<harness::AutoAdvance>(harness::AutoAdvance::Parts{
         virtual_time_, control_plane_.get(), nodes_.get(), &harness_->calls(), pod_rules});
   }
   return absl::OkStatus();
@@ -103,7 +106,7 @@ absl::Status LocalCluster::Start() {
 
 absl::Status LocalCluster::WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) {
   return Inside([&] {
-    return call({options_, *objects_, client(), AllNodes(), front_.get(), streams_});
+    return call({options_, *objects_, client(), AllNodes(), front_.get(), streams_, Target()});
   });
 }
 
@@ -117,10 +120,11 @@ absl::Status LocalCluster::OpenManifestDirectory() {
                                         [&](const MemberInfo& one) { return one.name == server; });
   };
   // The request runs on the same thread as those of client().
-  const auto call_server = [this](const manifests::ServerRequest& request) {
+  const auto call_server = [this](const operations::manifests::ServerRequest& request) {
     const auto start = [&](client::Callback<bool> done) {
       Executor::Task task = [this, request, done = std::move(done)]() mutable {
-        ControlPlane* plane = group_ != nullptr ? group_->AnyReachable() : control_plane_.get();
+        server::ControlPlane* plane =
+            group_ != nullptr ? group_->AnyReachable() : control_plane_.get();
         if (plane == nullptr) return std::move(done)(absl::UnavailableError("no member is up"));
         if (virtual_time_ != nullptr) done = virtual_time_->Passing(std::move(done));
         request(plane->server(), front_.get(), std::move(done));
@@ -133,7 +137,7 @@ absl::Status LocalCluster::OpenManifestDirectory() {
   };
   SKIFF_ASSIGN_OR_RETURN(
       manifests_,
-      manifests::ManifestDirectory::Open(
+      operations::manifests::ManifestDirectory::Open(
           {options_.manifest_dir, home_->path(), options_.member ? options_.member->name : "",
            has_left, objects_.get(), call_server, &metrics_, Logger(sink_, "manifests")}));
   return absl::OkStatus();
@@ -147,15 +151,16 @@ absl::Status LocalCluster::OpenFiles() {
                                             int64_t{audit.max_megabytes} << 20, audit.max_backups},
                                            Logger(sink_, "audit")));
   }
-  SKIFF_ASSIGN_OR_RETURN(home_, Home::Open(options_.data_dir));
+  SKIFF_ASSIGN_OR_RETURN(home_, datadir::Home::Open(options_.data_dir));
   data_dir_ = home_->given_path();
-  SKIFF_ASSIGN_OR_RETURN(backups_, Backups::Open(options_, home_->path(), Logger(sink_, "backup")));
-  if (!home_->temporary()) RecordDataDirMount(home_->path(), Logger(sink_, "cluster"));
+  SKIFF_ASSIGN_OR_RETURN(
+      backups_, operations::Backups::Open(options_, home_->path(), Logger(sink_, "backup")));
+  if (!home_->temporary()) datadir::RecordDataDirMount(home_->path(), Logger(sink_, "cluster"));
   if (options_.datastore.endpoints.empty()) {
-    SKIFF_ASSIGN_OR_RETURN(network_, ResolveNetwork(options_, home_->path()));
+    SKIFF_ASSIGN_OR_RETURN(network_, server::ResolveNetwork(options_, home_->path()));
     return absl::OkStatus();
   }
-  SKIFF_ASSIGN_OR_RETURN(datastore_, Datastore::Join(options_, home_->path(), keys_));
+  SKIFF_ASSIGN_OR_RETURN(datastore_, server::Datastore::Join(options_, home_->path(), keys_));
   network_ = datastore_->network();
   identity_ = datastore_->identity();
   return absl::OkStatus();
@@ -164,34 +169,35 @@ absl::Status LocalCluster::OpenFiles() {
 absl::Status LocalCluster::OpenControlPlane(apiserver::AdmissionPlugins plugins) {
   if (options_.members > 1) {
     VirtualTime* const time = virtual_time_ != nullptr ? virtual_time_ : paced_time_.get();
-    MemberGroupOptions group;
+    server::MemberGroupOptions group;
     group.count = options_.members;
     group.controllers_off = options_.controllers_off;
     group.network = network_;
-    SKIFF_ASSIGN_OR_RETURN(group.scheduling, MakeSchedulerOptions(options_));
+    SKIFF_ASSIGN_OR_RETURN(group.scheduling, extensions::MakeSchedulerOptions(options_));
     group.metrics_collector = collector_.get();
     group.plugins = std::move(plugins);
     SKIFF_ASSIGN_OR_RETURN(group.tokens, MakeTokens());
-    SKIFF_ASSIGN_OR_RETURN(group_, MemberGroup::Open(std::move(group), time, sink_, &metrics_));
-    members_ = std::make_unique<cluster::Members>(group_.get(), time, keys_);
+    SKIFF_ASSIGN_OR_RETURN(group_,
+                           server::MemberGroup::Open(std::move(group), time, sink_, &metrics_));
+    members_ = std::make_unique<server::Members>(group_.get(), time, keys_);
     return absl::OkStatus();
   }
-  ControlPlaneOptions plane;
+  server::ControlPlaneOptions plane;
   plane.keys = keys_;
   if (datastore_ != nullptr) {
     plane.open_store = [this](Loop* loop) {
       return datastore_->OpenStore(loop, keys_, Logger(sink_, "store"), &metrics_);
     };
   } else if (!options_.data_dir.empty()) {
-    plane.store_dir = StoreOf(home_->path());
-    SKIFF_RETURN_IF_ERROR(CheckDirectory(home_->path(), options_.member.has_value()));
-    SKIFF_RETURN_IF_ERROR(CheckStoreNotLost(home_->path(), options_.member));
+    plane.store_dir = datadir::StoreOf(home_->path());
+    SKIFF_RETURN_IF_ERROR(server::CheckDirectory(home_->path(), options_.member.has_value()));
+    SKIFF_RETURN_IF_ERROR(operations::CheckStoreNotLost(home_->path(), options_.member));
   }
   plane.faults = &faults_;
   SKIFF_RETURN_IF_ERROR(Meet(&plane));
   plane.controllers_off = options_.controllers_off;
   plane.network = network_;
-  SKIFF_ASSIGN_OR_RETURN(plane.scheduling, MakeSchedulerOptions(options_));
+  SKIFF_ASSIGN_OR_RETURN(plane.scheduling, extensions::MakeSchedulerOptions(options_));
   plane.metrics_collector = collector_.get();
   plane.scheduler = overrides_.scheduler;
   plane.furnishes_namespaces = !overrides_.bare;
@@ -210,11 +216,11 @@ absl::Status LocalCluster::OpenControlPlane(apiserver::AdmissionPlugins plugins)
       return SignClientRequest(ca->current()->authority, request_pem, validity);
     };
   }
-  SKIFF_ASSIGN_OR_RETURN(control_plane_,
-                         ControlPlane::Open(std::move(plane), loops_.get(), sink_, &metrics_));
+  SKIFF_ASSIGN_OR_RETURN(
+      control_plane_, server::ControlPlane::Open(std::move(plane), loops_.get(), sink_, &metrics_));
   if (client_ca_ != nullptr) {
     SKIFF_RETURN_IF_ERROR(
-        AdoptStoredClientCa(*control_plane_->store().snapshot(), client_ca_.get()));
+        server::AdoptStoredClientCa(*control_plane_->store().snapshot(), client_ca_.get()));
   }
   control_plane_->server().SetAuthorizer(control_plane_->server().WithRoles(authorizer_));
   // With the same seed, what is opened again must not draw the same uids again.
@@ -236,14 +242,14 @@ absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::Ma
   const bool derived = identity_ && datastore_ == nullptr;
   // A cluster for one test does not wait for the disk to store an authority that nobody reads.
   const bool stored = !options_.test_api || !home_->temporary();
-  SKIFF_ASSIGN_OR_RETURN(authority_, derived  ? ApiAuthorityOfMembers(identity_->authority)
-                                     : stored ? ApiAuthority(home_->path())
+  SKIFF_ASSIGN_OR_RETURN(authority_, derived  ? server::ApiAuthorityOfMembers(identity_->authority)
+                                     : stored ? server::ApiAuthority(home_->path())
                                               : MakeAuthority("kubernetes"));
-  SKIFF_ASSIGN_OR_RETURN(client_ca_, ClientCa::Open(authority_, home_->path()));
-  SKIFF_ASSIGN_OR_RETURN(JwtKey key, AccountTokenKey(authority_));
+  SKIFF_ASSIGN_OR_RETURN(client_ca_, server::ClientCa::Open(authority_, home_->path()));
+  SKIFF_ASSIGN_OR_RETURN(JwtKey key, server::AccountTokenKey(authority_));
   // Plain HTTP requests have administrator rights, so pods must not reach such a listener.
   if (!options_.listen.empty()) {
-    SKIFF_ASSIGN_OR_RETURN(const ListenAddress where, ParseListen(options_.listen));
+    SKIFF_ASSIGN_OR_RETURN(const server::ListenAddress where, server::ParseListen(options_.listen));
     api_in_pods_ = !where.in_the_clear;
   }
   return timed(std::make_shared<apiserver::AccountTokens>(
@@ -255,10 +261,10 @@ absl::StatusOr<std::shared_ptr<const apiserver::AccountTokens>> LocalCluster::Ma
 // carries every call from another thread to the members' thread.
 void LocalCluster::MakeDrivenClient() {
   if (paced_time_ == nullptr) {
-    driven_ = std::make_unique<DrivenClient>(Served(), front_.get(), virtual_time_);
+    driven_ = std::make_unique<harness::DrivenClient>(Served(), front_.get(), virtual_time_);
   } else {
     members_loop_ = paced_time_->New("skiff-members");
-    driven_ = std::make_unique<DrivenClient>(group_->client(), members_loop_.get());
+    driven_ = std::make_unique<harness::DrivenClient>(group_->client(), members_loop_.get());
   }
 }
 
@@ -317,27 +323,28 @@ absl::Status LocalCluster::AwaitNodes() {
 }
 
 // One member of several learns who it is, and listens for the others.
-absl::Status LocalCluster::Meet(ControlPlaneOptions* plane) {
+absl::Status LocalCluster::Meet(server::ControlPlaneOptions* plane) {
   if (!options_.member || datastore_ != nullptr) return absl::OkStatus();
-  SKIFF_ASSIGN_OR_RETURN(identity_, IdentifyMember(*options_.member, home_->path(),
-                                                   SystemClock().Now(), Logger(sink_, "members")));
+  SKIFF_ASSIGN_OR_RETURN(
+      identity_, server::IdentifyMember(*options_.member, home_->path(), SystemClock().Now(),
+                                        Logger(sink_, "members")));
   identity_->network = network_.Encode();
   plane->meet = [this](Loop* loop) {
-    return MeetMembers(*identity_, options_.member->listen, loop->uv(), loops_->pool(),
-                       Logger(sink_, "members"), &metrics_);
+    return server::MeetMembers(*identity_, options_.member->listen, loop->uv(), loops_->pool(),
+                               Logger(sink_, "members"), &metrics_);
   };
   return absl::OkStatus();
 }
 
 absl::Status LocalCluster::Administer() {
-  if (identity_) SKIFF_RETURN_IF_ERROR(BeginLife(&*identity_, home_->path()));
-  members_ = std::make_unique<cluster::Members>(identity_, &control_plane_->store(),
-                                                &loops_->clock(), keys_);
+  if (identity_) SKIFF_RETURN_IF_ERROR(server::BeginLife(&*identity_, home_->path()));
+  members_ = std::make_unique<server::Members>(identity_, &control_plane_->store(),
+                                               &loops_->clock(), keys_);
   // Besides members, `skiff dev` and other clusters with a listener serve `skiff snapshot save`.
   const bool serves = identity_ || backups_ != nullptr;
   if (!serves && (options_.listen.empty() || overrides_.bare)) return absl::OkStatus();
   admin_loop_ = std::make_unique<UvExecutor>("skiff-admin");
-  admin_ = std::make_unique<Admin>(members_.get(), admin_loop_.get(), backups_.get());
+  admin_ = std::make_unique<operations::Admin>(members_.get(), admin_loop_.get(), backups_.get());
   // The user may have chosen a link to keep the path short.
   absl::Status listening = admin_->Listen(data_dir_);
   if (identity_ || listening.ok()) return listening;
@@ -346,27 +353,28 @@ absl::Status LocalCluster::Administer() {
   return absl::OkStatus();
 }
 
-absl::Status LocalCluster::StartNodes(LocalNodesOptions nodes) {
+absl::Status LocalCluster::StartNodes(worker::LocalNodesOptions nodes) {
   if (identity_ && nodes.count > 0) {
-    SKIFF_ASSIGN_OR_RETURN(member_kubelet_,
-                           MemberKubelet::Bind(options_.member->listen, identity_->address));
-    nodes.annotations[kKubeletAddressAnnotation] = member_kubelet_->address();
+    SKIFF_ASSIGN_OR_RETURN(
+        member_kubelet_, server::MemberKubelet::Bind(options_.member->listen, identity_->address));
+    nodes.annotations[client::kKubeletAddressAnnotation] = member_kubelet_->address();
     nodes.cluster_images =
-        ImagesOfOtherMembers(&control_plane_->server(), identity_->name, authority_);
+        server::ImagesOfOtherMembers(&control_plane_->server(), identity_->name, authority_);
   }
   if (api_in_pods_ && control_plane_ != nullptr && virtual_time_ == nullptr) {
-    SKIFF_ASSIGN_OR_RETURN(const ListenAddress api_address, ParseListen(options_.listen));
-    kubelet_ports_ = std::make_unique<KubeletPorts>(member_kubelet_.get(), api_address.host,
-                                                    Logger(sink_, "node"));
+    SKIFF_ASSIGN_OR_RETURN(const server::ListenAddress api_address,
+                           server::ParseListen(options_.listen));
+    kubelet_ports_ = std::make_unique<server::KubeletPorts>(member_kubelet_.get(), api_address.host,
+                                                            Logger(sink_, "node"));
     nodes.kubelet_port = [this](const auto& node) { return kubelet_ports_->Assign(node); };
   }
-  SKIFF_ASSIGN_OR_RETURN(
-      nodes_, LocalNodes::Start(std::move(nodes), Served(), loops_.get(), sink_, &metrics_));
+  SKIFF_ASSIGN_OR_RETURN(nodes_, worker::LocalNodes::Start(std::move(nodes), Served(), loops_.get(),
+                                                           sink_, &metrics_));
   if (control_plane_ != nullptr && !authority_.key_pem.empty()) {
     // A cluster without members has one server, so its origin need not be stored.
     const uint64_t origin = identity_ ? identity_->cluster_id : Rng::FromSystem().Next();
-    all_nodes_ = std::make_unique<ClusterNodes>(nodes_.get(), &control_plane_->server(), authority_,
-                                                absl::StrCat(origin));
+    all_nodes_ = std::make_unique<server::ClusterNodes>(nodes_.get(), &control_plane_->server(),
+                                                        authority_, absl::StrCat(origin));
   }
   if (member_kubelet_ == nullptr) return absl::OkStatus();
   return member_kubelet_->Serve(authority_, all_nodes_->origin(), nodes_.get());
@@ -412,14 +420,14 @@ absl::Status LocalCluster::MakeLoops() {
 
 absl::Status LocalCluster::MakeControllers() {
   controllers_.reset();
-  ControllerPlace place;
+  extensions::ControllerPlace place;
   if (virtual_time_ != nullptr) {
     hosted_loop_ = loops_->New("skiff-custom");
     place = {hosted_loop_.get(), loops_->pool()};
   }
-  SKIFF_ASSIGN_OR_RETURN(controllers_,
-                         HostedControllers::Make(options_.extensions.controllers, Served(),
-                                                 objects_.get(), sink_, &metrics_, place));
+  SKIFF_ASSIGN_OR_RETURN(
+      controllers_, extensions::HostedControllers::Make(options_.extensions.controllers, Served(),
+                                                        objects_.get(), sink_, &metrics_, place));
   if (test_api_ != nullptr) {
     controllers_->Intercept(
         [this](const std::string& name) { return test_api_->InterceptorOf(name); });
@@ -439,7 +447,7 @@ void LocalCluster::StopControllers() {
 }
 
 void LocalCluster::MakeTestApi() {
-  TestApiParts parts;
+  harness::TestApiParts parts;
   parts.cluster = this;
   parts.control_plane = control_plane_.get();
   parts.client = client();
@@ -448,11 +456,11 @@ void LocalCluster::MakeTestApi() {
   parts.virtual_clock = virtual_time_ != nullptr;
   parts.certificates = &certificates_;
   if (client_ca_ != nullptr) parts.authority = client_ca_->current()->authority;
-  test_api_ = std::make_shared<TestApi>(std::move(parts));
+  test_api_ = std::make_shared<harness::TestApi>(std::move(parts));
 }
 
 void LocalCluster::MakeHarness() {
-  Harness::Parts parts;
+  harness::Harness::Parts parts;
   parts.control_plane = control_plane_.get();
   parts.members = group_.get();
   parts.faults = group_ != nullptr ? &group_->write_faults() : &faults_;
@@ -468,7 +476,7 @@ void LocalCluster::MakeHarness() {
   parts.front = front_.get();
   parts.seed = seed_;
   parts.restorable = Restorable();
-  harness_ = std::make_unique<Harness>(std::move(parts));
+  harness_ = std::make_unique<harness::Harness>(std::move(parts));
 }
 
 }  // namespace skiff::cluster

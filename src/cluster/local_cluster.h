@@ -10,66 +10,60 @@
 #include "apiserver/audit/audit_log.h"
 #include "apiserver/http/transport.h"
 #include "apiserver/metrics/collector.h"
+#include "base/callback.h"
 #include "base/fork_safety.h"
+#include "base/gate.h"
 #include "base/host_call.h"
 #include "base/uv_executor.h"
-#include "cluster/control_plane/control_plane.h"
-#include "cluster/control_plane/datastore.h"
-#include "cluster/extensions/callback.h"
-#include "cluster/extensions/extensions.h"
-#include "cluster/gate.h"
-#include "cluster/harness/driven_client.h"
-#include "cluster/harness/harness.h"
-#include "cluster/harness/virtual_time.h"
-#include "cluster/home.h"
-#include "cluster/log_sink.h"
-#include "cluster/membership/admin.h"
-#include "cluster/membership/member_group.h"
-#include "cluster/membership/members.h"
-#include "cluster/nodes/local_nodes.h"
-#include "cluster/objects/object_calls.h"
-#include "cluster/objects/objects.h"
-#include "cluster/objects/open_streams.h"
-#include "cluster/objects/publish_metric.h"
-#include "cluster/serving/api_certificates.h"
-#include "cluster/serving/api_listen.h"
-#include "cluster/serving/api_overrides.h"
-#include "cluster/serving/api_threads.h"
-#include "cluster/serving/kubelet_ports.h"
-#include "cluster/workers/cluster_nodes.h"
-#include "cluster/workers/member_kubelet.h"
-#include "cluster/workers/worker_routes.h"
-#include "cluster/workloads/image_routes.h"
-#include "cluster/workloads/pod_sandbox.h"
-#include "cluster/workloads/session_relay.h"
-#include "cluster/workloads/workload_calls.h"
+#include "datadir/home.h"
+#include "extensions/extensions.h"
+#include "harness/auto_advance.h"
+#include "harness/driven_client.h"
+#include "harness/harness.h"
+#include "harness/test_api.h"
+#include "images/image_routes.h"
+#include "loops/virtual_time.h"
 #include "node/status/limitation_log.h"
+#include "operations/admin/admin.h"
+#include "operations/backups/backups.h"
+#include "operations/manifests/manifest_directory.h"
+#include "sdk/log_sink.h"
+#include "sdk/objects/object_calls.h"
+#include "sdk/objects/objects.h"
+#include "sdk/objects/open_streams.h"
+#include "sdk/objects/publish_metric.h"
+#include "sdk/sandboxes/pod_sandbox.h"
+#include "sdk/sandboxes/session_relay.h"
+#include "sdk/workload_calls.h"
+#include "server/control_plane/api_listen.h"
+#include "server/control_plane/control_plane.h"
+#include "server/credentials/api_certificates.h"
+#include "server/credentials/client_ca_rotation.h"
+#include "server/membership/datastore.h"
+#include "server/membership/member_group.h"
+#include "server/membership/members.h"
+#include "server/serving/api_overrides.h"
+#include "server/serving/api_threads.h"
+#include "server/serving/kubelet_ports.h"
+#include "server/workers/cluster_nodes.h"
+#include "server/workers/member_kubelet.h"
+#include "server/workers/worker_routes.h"
 #include "skiff/cluster.h"
+#include "worker/nodes/local_nodes.h"
 
 namespace skiff::cluster {
-
-class Backups;
-
-class TestApi;
-
-class AutoAdvance;
-class ClientCa;
-class ClientCaRotation;
-
-namespace manifests {
-class ManifestDirectory;
-}  // namespace manifests
 
 inline constexpr int kPoolThreads = 4;
 // Of virtual time, until there is a leader and nodes are ready.
 inline constexpr absl::Duration kMembersMeet = absl::Minutes(2);
 
-class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster, WorkloadCalls> {
+class LocalCluster final : public ProcessBound,
+                           public sdk::ObjectCalls<LocalCluster, sdk::WorkloadCalls> {
  public:
-  LocalCluster(ClusterOptions options, ApiOverrides overrides)
-      : options_(WithServerDefaults(std::move(options))),
+  LocalCluster(ClusterOptions options, server::ApiOverrides overrides)
+      : options_(server::WithServerDefaults(std::move(options))),
         overrides_(std::move(overrides)),
-        sink_(SinkFor(options_.verbosity)) {}
+        sink_(sdk::SinkFor(options_.verbosity)) {}
   ~LocalCluster() override {
     Close(/*stop_pods=*/home_ != nullptr && home_->temporary()).IgnoreError();
   }
@@ -102,17 +96,6 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   }
 
   absl::StatusOr<std::unique_ptr<ObjectClient>> As(const User& user) override;
-
-  absl::Status Wait(const ObjectRef& object, const std::string& condition,
-                    absl::Duration timeout) override;
-  absl::StatusOr<std::unique_ptr<Subscription>> Watch(
-      const ListQuery& query, std::function<void(WatchEvent)> on_event,
-      std::function<void(absl::Status)> on_end) override;
-  absl::StatusOr<std::unique_ptr<Subscription>> FollowLogs(
-      const LogQuery& query, std::function<void(std::string)> on_data,
-      std::function<void(absl::Status)> on_end) override;
-  absl::StatusOr<std::string> Logs(const LogQuery& query) override;
-  absl::StatusOr<JobResult> WaitJob(const ObjectRef& job, absl::Duration timeout) override;
 
   absl::StatusOr<std::unique_ptr<Sandbox>> CreateSandbox(const SandboxOptions& options) override;
   absl::StatusOr<std::unique_ptr<Sandbox>> FindSandbox(const std::string& name,
@@ -164,7 +147,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   absl::StatusOr<std::string> TestRequest(const std::string& method, const std::string& path,
                                           const std::string& body) override;
   absl::Status PublishMetric(const PublishedMetric& metric) override {
-    return Inside([&] { return StoreMetric(metric, objects_.get(), client(), front_.get()); });
+    return Inside([&] { return sdk::StoreMetric(metric, objects_.get(), client(), front_.get()); });
   }
   std::vector<HostLimitation> HostLimitations() const override;
 
@@ -174,14 +157,14 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   friend ObjectCalls;
 
   template <typename Call>
-  auto WithObjects(Call call) -> decltype(call(std::declval<Objects&>())) {
+  auto WithObjects(Call call) -> decltype(call(std::declval<sdk::Objects&>())) {
     // These calls are frequent and use no files, so they omit GuardHostCall's system calls.
     return ThroughGate([&] { return OnLargeStack([&] { return call(*objects_); }); });
   }
 
   absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override;
 
-  std::shared_ptr<SandboxLink> LinkToSandbox(api::ObjectPtr pod);
+  std::shared_ptr<sdk::SandboxLink> LinkToSandbox(api::ObjectPtr pod);
 
   absl::Status CloseParts(bool stop_pods);
   void EndCalls(const absl::Status& why);
@@ -211,7 +194,7 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   template <typename Call>
   auto Outside(Call call) -> decltype(call()) {
     return Inside([&]() -> decltype(call()) {
-      if (CustomController::Calling(objects_.get())) {
+      if (extensions::CustomController::Calling(objects_.get())) {
         return absl::InvalidArgumentError(
             "a controller of the cluster must not save or restore it");
       }
@@ -241,20 +224,25 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
     });
   }
 
-  absl::Status Meet(ControlPlaneOptions* plane);
+  absl::Status Meet(server::ControlPlaneOptions* plane);
   absl::Status Administer();
 
   std::string ReachedAt() const;
 
-  absl::Status StartNodes(LocalNodesOptions nodes);
+  absl::Status StartNodes(worker::LocalNodesOptions nodes);
   client::NodeDirectory* AllNodes() const;
-  void AcceptWorkers(const ListenAddress& where, const std::string& bound);
+  void AcceptWorkers(const server::ListenAddress& where, const std::string& bound);
 
   bool Restorable() const;
 
+  sdk::RunTarget Target() const {
+    return options_.runtime == RuntimeKind::kFake ? sdk::RunTarget::kSimulated
+                                                  : sdk::RunTarget::kSkiff;
+  }
+
   client::Client* client();
 
-  absl::Status Told(absl::Status status) const {
+  absl::Status Told(absl::Status status) const override {
     return absl::IsDeadlineExceeded(status) ? harness_->Seeded(std::move(status)) : status;
   }
 
@@ -273,63 +261,64 @@ class LocalCluster final : public ProcessBound, public ObjectCalls<LocalCluster,
   void MakeTestApi();
 
   absl::Status Listen();
-  void ServeBy(int member, const std::string& address, ControlPlane* plane);
-  absl::StatusOr<std::optional<TlsContext>> ApiTls(const ListenAddress& where);
+  void ServeBy(int member, const std::string& address, server::ControlPlane* plane);
+  absl::StatusOr<std::optional<TlsContext>> ApiTls(const server::ListenAddress& where);
   absl::StatusOr<std::shared_ptr<const apiserver::http::Access>> ApiAccess();
 
   const ClusterOptions options_;
-  const ApiOverrides overrides_;
+  const server::ApiOverrides overrides_;
   const std::shared_ptr<LogSink> sink_;
   Metrics metrics_;
   node::LimitationLog limitations_;
   std::unique_ptr<apiserver::MetricsCollector> collector_;
-  std::unique_ptr<Home> home_;
+  std::unique_ptr<datadir::Home> home_;
   std::string data_dir_;  // The given path of `home_`, which Close() resets.
   api::ClusterNetwork network_;
   store::SecretKeys keys_;
   std::shared_ptr<apiserver::AuditLog> audit_log_;
-  std::unique_ptr<Datastore> datastore_;  // Null with the embedded store.
+  std::unique_ptr<server::Datastore> datastore_;  // Null with the embedded store.
   std::unique_ptr<Loops> loops_;
   VirtualTime* virtual_time_ = nullptr;  // The same; null in real time.
   // Of several members in real time, which share a thread.
   std::unique_ptr<VirtualTime> paced_time_;
   std::unique_ptr<Loop> members_loop_;  // From which they are called.
   uint64_t seed_ = 0;
-  std::unique_ptr<Loop> front_;             // Answers to the host's calls, its watches and streams.
-  WriteFaults faults_;                      // Of the only member here.
-  std::optional<MemberIdentity> identity_;  // Of one member of several.
-  TlsIdentity authority_;                   // Of the API, if it is served or kept on disk.
-  std::shared_ptr<ClientCa> client_ca_;     // Null without `authority_`.
-  std::shared_ptr<ClientCaRotation> client_ca_rotation_;  // Null unless it can be rotated.
-  bool api_in_pods_ = false;                              // Whether pods can reach it.
-  std::unique_ptr<ControlPlane> control_plane_;
-  std::unique_ptr<MemberGroup> group_;  // Instead of that, if there are several here.
-  std::unique_ptr<cluster::Members> members_;
+  std::unique_ptr<Loop> front_;  // Answers to the host's calls, its watches and streams.
+  server::WriteFaults faults_;   // Of the only member here.
+  std::optional<server::MemberIdentity> identity_;  // Of one member of several.
+  TlsIdentity authority_;                           // Of the API, if it is served or kept on disk.
+  std::shared_ptr<server::ClientCa> client_ca_;     // Null without `authority_`.
+  std::shared_ptr<server::ClientCaRotation> client_ca_rotation_;  // Null unless it can be rotated.
+  bool api_in_pods_ = false;                                      // Whether pods can reach it.
+  std::unique_ptr<server::ControlPlane> control_plane_;
+  std::unique_ptr<server::MemberGroup> group_;  // Instead of that, if there are several here.
+  std::unique_ptr<server::Members> members_;
   std::unique_ptr<UvExecutor> admin_loop_;
-  std::unique_ptr<Admin> admin_;
-  std::unique_ptr<DrivenClient> driven_;
-  std::unique_ptr<Objects> objects_;
-  std::shared_ptr<TestApi> test_api_;  // Null without the option.
-  std::unique_ptr<Loop> hosted_loop_;  // In virtual time.
-  std::unique_ptr<HostedControllers> controllers_;
-  std::unique_ptr<LocalNodes> nodes_;
-  std::unique_ptr<MemberKubelet> member_kubelet_;
-  std::unique_ptr<KubeletPorts> kubelet_ports_;  // Null unless the API is served with TLS.
-  std::unique_ptr<ClusterNodes> all_nodes_;      // Null if no other process can have nodes.
-  std::unique_ptr<WorkerRoutes> worker_routes_;
-  std::unique_ptr<ImageService> images_;
-  std::unique_ptr<ImageRoutes> image_routes_;
-  std::shared_ptr<manifests::ManifestDirectory> manifests_;  // Null without the option.
-  std::shared_ptr<Backups> backups_;                         // Null without the option.
-  std::unique_ptr<Harness> harness_;
-  std::shared_ptr<AutoAdvance> auto_advance_;  // Null without the option.
-  std::unique_ptr<ApiThreads> api_threads_;
-  std::optional<ApiCertificates> certificates_;  // If it serves with TLS.
+  std::unique_ptr<operations::Admin> admin_;
+  std::unique_ptr<harness::DrivenClient> driven_;
+  std::unique_ptr<sdk::Objects> objects_;
+  std::shared_ptr<harness::TestApi> test_api_;  // Null without the option.
+  std::unique_ptr<Loop> hosted_loop_;           // In virtual time.
+  std::unique_ptr<extensions::HostedControllers> controllers_;
+  std::unique_ptr<worker::LocalNodes> nodes_;
+  std::unique_ptr<server::MemberKubelet> member_kubelet_;
+  std::unique_ptr<server::KubeletPorts> kubelet_ports_;  // Null unless the API is served with TLS.
+  std::unique_ptr<server::ClusterNodes> all_nodes_;      // Null if no other process can have nodes.
+  std::unique_ptr<server::WorkerRoutes> worker_routes_;
+  std::unique_ptr<images::ImageService> images_;
+  std::unique_ptr<images::ImageRoutes> image_routes_;
+  std::shared_ptr<operations::manifests::ManifestDirectory> manifests_;  // Null without the option.
+  std::shared_ptr<operations::Backups> backups_;                         // Null without the option.
+  std::unique_ptr<harness::Harness> harness_;
+  std::shared_ptr<harness::AutoAdvance> auto_advance_;  // Null without the option.
+  std::unique_ptr<server::ApiThreads> api_threads_;
+  std::optional<server::ApiCertificates> certificates_;  // If it serves with TLS.
   std::shared_ptr<const apiserver::http::Access> access_;
-  const std::shared_ptr<const apiserver::Authorizer> authorizer_ = FirstAuthorizer(overrides_);
+  const std::shared_ptr<const apiserver::Authorizer> authorizer_ =
+      server::FirstAuthorizer(overrides_);
   std::string url_;
-  OpenStreams streams_;
-  SessionRelay sessions_;
+  sdk::OpenStreams streams_;
+  sdk::SessionRelay sessions_;
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
 };
 

@@ -8,14 +8,15 @@
 #include "base/host_call.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
-#include "cluster/control_plane/datastore.h"
-#include "cluster/control_plane/network_settings.h"
-#include "cluster/home.h"
-#include "cluster/membership/member_identity.h"
-#include "cluster/membership/members.h"
-#include "cluster/recovery/stopped_data_dir.h"
+#include "datadir/home.h"
+#include "datadir/store_path.h"
 #include "network/host_inspection.h"
+#include "operations/recovery/stopped_data_dir.h"
 #include "runtime/host_check.h"
+#include "server/membership/datastore.h"
+#include "server/membership/member_identity.h"
+#include "server/membership/members.h"
+#include "server/membership/network_settings.h"
 #include "skiff/cluster.h"
 #include "store/member_note.h"
 #include "store/snapshot_file.h"
@@ -33,7 +34,7 @@ absl::StatusOr<SnapshotInfo> Cluster::SaveOfflineWith(const ClusterOptions& opti
   SKIFF_ASSIGN_OR_RETURN(const store::SecretKeys keys,
                          store::SecretKeys::Load(options.encryption_key_file));
   SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary saved, GuardHostCall([&] {
-                           return store::SaveOffline(cluster::StoreOf(options.data_dir), path,
+                           return store::SaveOffline(datadir::StoreOf(options.data_dir), path,
                                                      keys);
                          }));
   return SnapshotInfo{saved.revision, saved.objects, saved.bytes};
@@ -42,7 +43,7 @@ absl::StatusOr<SnapshotInfo> Cluster::SaveOfflineWith(const ClusterOptions& opti
 absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshotWith(const ClusterOptions& options,
                                                           const std::string& path) {
   if (!options.datastore.endpoints.empty()) {
-    return GuardHostCall([&] { return cluster::RestoreIntoDatastore(path, options); });
+    return GuardHostCall([&] { return server::RestoreIntoDatastore(path, options); });
   }
   return RestoreSnapshot(path, options.data_dir, options.member);
 }
@@ -53,37 +54,37 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
   if (data_dir.empty()) {
     return absl::InvalidArgumentError("data_dir: name the new directory that is to hold it");
   }
-  if (cluster::HasStore(data_dir)) {
+  if (datadir::HasStore(data_dir)) {
     return absl::FailedPreconditionError(
         absl::StrCat(data_dir,
                      " is not empty: restore into a new data directory, or keep this one's volumes "
                      "and pods with `skiff snapshot restore --replace`"));
   }
-  SKIFF_RETURN_IF_ERROR(cluster::CheckNotOfDatastore(data_dir));
+  SKIFF_RETURN_IF_ERROR(server::CheckNotOfDatastore(data_dir));
   raft::MemberId id = 1;
   std::string note;
-  std::optional<cluster::MemberIdentity> identity;
+  std::optional<server::MemberIdentity> identity;
   if (member && !member->token.empty()) {
     return absl::InvalidArgumentError(
         "the member's token: a restored cluster is a new one, which its first member does not "
         "join");
   }
   // This verifies the snapshot before anything is made.
-  SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return cluster::RestoreNetwork(path, data_dir); }));
+  SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return server::RestoreNetwork(path, data_dir); }));
   // With a new origin, the restored cluster does not prune the backups of the former one.
-  const std::string origin = cluster::BackupOriginFileOf(data_dir);
+  const std::string origin = operations::BackupOriginFileOf(data_dir);
   if (unlink(origin.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, origin);
   if (member) {
     SKIFF_ASSIGN_OR_RETURN(
-        identity, cluster::IdentifyMember(*member, data_dir, SystemClock().Now(), Logger()));
+        identity, server::IdentifyMember(*member, data_dir, SystemClock().Now(), Logger()));
     id = identity->id;
     note = store::MemberNote(identity->name, identity->address);
   }
   SKIFF_ASSIGN_OR_RETURN(const store::SnapshotSummary restored, GuardHostCall([&] {
-                           return store::RestoreSnapshot(path, cluster::StoreOf(data_dir), id,
+                           return store::RestoreSnapshot(path, datadir::StoreOf(data_dir), id,
                                                          note);
                          }));
-  if (identity) SKIFF_RETURN_IF_ERROR(cluster::BeginLife(&*identity, data_dir));
+  if (identity) SKIFF_RETURN_IF_ERROR(server::BeginLife(&*identity, data_dir));
   return SnapshotInfo{restored.revision, restored.objects, restored.bytes};
 }
 

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
-#include "cluster/extensions/extensions.h"
 #include "controllers/controllers.h"
+#include "extensions/extensions.h"
 #include "node/config/pressure.h"
 #include "runtime/rootless/id_mapping.h"
 
@@ -122,7 +122,7 @@ absl::Status CheckOptions(const ClusterOptions& options) {
     return absl::InvalidArgumentError(absl::StrCat(
         "option controllers_off: \"", name, "\" is not one of ", absl::StrJoin(known, ", ")));
   }
-  return CheckRuntimes(options.extensions.runtimes);
+  return extensions::CheckRuntimes(options.extensions.runtimes);
 }
 
 }  // namespace skiff::cluster

@@ -1,1 +1,3 @@
-skiff_room(worker DEPS skiff_node skiff_network skiff_dns skiff_ingress skiff_runtime)
+skiff_room(worker DIRS nodes remote
+  DEPS skiff_sdk skiff_datadir skiff_node skiff_network skiff_dns skiff_ingress skiff_runtime
+    skiff_streaming)

@@ -8,7 +8,7 @@
 #include "api/patch.h"
 #include "api/types.h"
 #include "base/status.h"
-#include "cluster/objects/three_way.h"
+#include "sdk/objects/three_way.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace skiff::fuzz {
@@ -110,7 +110,7 @@ void SortLists(JsonValue* value) {
 void CheckStrategicMergePatch(const JsonValue& from, JsonValue to) {
   if (from.is_null() || to.is_null()) return;
   const auto* type = corev1::Pod::descriptor();
-  const std::string patch = cluster::ThreeWayPatch(from, to, from, type).ToString();
+  const std::string patch = sdk::ThreeWayPatch(from, to, from, type).ToString();
   const auto patched = api::StrategicMergePatch(from.ToString(), patch, type);
   SKIFF_CHECK(patched.ok());
   JsonValue result = PodOf(*patched);

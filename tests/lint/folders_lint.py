@@ -7,7 +7,8 @@ import re
 
 import tree
 
-MODULES = ["node"]
+MODULES = ["node", "loops", "datadir", "sdk", "images", "worker", "server", "extensions",
+           "operations", "harness", "cluster"]
 MOST_FILES = 60
 INCLUDE = re.compile(r'#include "([^"]+)"')
 

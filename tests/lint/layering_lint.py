@@ -20,12 +20,21 @@ BELOW = {
     "scheduler": "client api base",
     "network": "client api http base",
     "node": "network runtime client api http base",
-    "worker": "node network runtime client api http base",
-    "cluster": "worker node network scheduler controllers apiserver store client runtime raft api "
-               "streaming http base",
-    "cli": "cluster dashboard client api http base",
-    "capi": "cluster api base",
+    "loops": "client http base",
+    "datadir": "network runtime api base",
+    "sdk": "node apiserver loops runtime client api http base",
+    "images": "sdk node apiserver loops runtime client api http base",
+    "worker": "sdk datadir node apiserver network loops runtime client streaming api http base",
+    "extensions": "sdk apiserver controllers scheduler loops client api base",
+    "server": "worker images sdk datadir node apiserver controllers scheduler network loops store "
+              "client runtime streaming raft api http base",
 }
+BELOW["operations"] = "server " + BELOW["server"]
+BELOW["harness"] = "server extensions " + BELOW["server"]
+BELOW["cluster"] = "harness operations " + BELOW["harness"]
+BELOW["cli"] = ("cluster harness operations server worker sdk datadir dashboard client api http "
+                "base")
+BELOW["capi"] = "cluster harness server sdk api base"
 BELOW = {room: set(rooms.split()) | {room} for room, rooms in BELOW.items()}
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 

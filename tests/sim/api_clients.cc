@@ -19,7 +19,7 @@ std::string KeyOf(const std::string& name) {
 
 }  // namespace
 
-ApiClients::ApiClients(int clients, Rng rng, cluster::MemberGroup* group, Executor* loop,
+ApiClients::ApiClients(int clients, Rng rng, server::MemberGroup* group, Executor* loop,
                        StormRecord* record)
     : clients_(clients), rng_(rng), group_(group), loop_(loop), record_(record) {}
 

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "base/rng.h"
-#include "cluster/membership/member_group.h"
+#include "server/membership/member_group.h"
 #include "tests/sim/storm_record.h"
 
 namespace skiff::sim {
@@ -19,8 +19,7 @@ namespace skiff::sim {
 class ApiClients {
  public:
   // What is given outlives it; nothing is to be due on `loop` when it goes.
-  ApiClients(int clients, Rng rng, cluster::MemberGroup* group, Executor* loop,
-             StormRecord* record);
+  ApiClients(int clients, Rng rng, server::MemberGroup* group, Executor* loop, StormRecord* record);
 
   void Start();
   // They begin nothing more.
@@ -43,7 +42,7 @@ class ApiClients {
 
   const int clients_;
   Rng rng_;
-  cluster::MemberGroup* const group_;
+  server::MemberGroup* const group_;
   Executor* const loop_;
   StormRecord* const record_;
   bool running_ = false;

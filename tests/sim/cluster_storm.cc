@@ -13,19 +13,19 @@
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "api/types.h"
-#include "cluster/harness/virtual_time.h"
-#include "cluster/membership/member_group.h"
-#include "cluster/nodes/local_nodes.h"
 #include "controllers/plan.h"
+#include "loops/virtual_time.h"
+#include "server/membership/member_group.h"
 #include "tests/sim/api_clients.h"
 #include "tests/sim/host_loops.h"
 #include "tests/sim/owner_checker.h"
 #include "tests/sim/storm_record.h"
+#include "worker/nodes/local_nodes.h"
 
 namespace skiff::sim {
 namespace {
 
-using cluster::ControlPlane;
+using server::ControlPlane;
 
 constexpr int kClients = 8;
 // How often it is asked who leads.
@@ -51,14 +51,14 @@ class Storm {
     char dir[] = "/tmp/skiff-storm.XXXXXX";
     if (mkdtemp(dir) != nullptr) dir_ = dir;
     front_ = time_.New("front");
-    cluster::MemberGroupOptions group;
+    server::MemberGroupOptions group;
     group.count = options.members;
     for (int i = 0; i < options.members; ++i) {
       machines_.push_back(std::make_unique<HostLoops>(&time_));
       DisturbClock(i);
     }
     group.machine = [this](int member) { return machines_[member].get(); };
-    auto opened = cluster::MemberGroup::Open(group, &time_, nullptr, &metrics_);
+    auto opened = server::MemberGroup::Open(group, &time_, nullptr, &metrics_);
     if (!opened.ok()) {
       Fault(opened.status().ToString());
       return;
@@ -71,13 +71,13 @@ class Storm {
       Follow(i);
       HealDisk(i);
     }
-    cluster::LocalNodesOptions nodes;
+    worker::LocalNodesOptions nodes;
     nodes.count = options.nodes;
     nodes.runtime = RuntimeKind::kFake;
     nodes.home = dir_;
     nodes.cpu_millis = 4000;
     nodes.memory_bytes = int64_t{8} << 30;
-    auto started = cluster::LocalNodes::Start(nodes, group_->client(), &time_, nullptr, &metrics_);
+    auto started = worker::LocalNodes::Start(nodes, group_->client(), &time_, nullptr, &metrics_);
     if (!started.ok()) {
       Fault(started.status().ToString());
       return;
@@ -711,12 +711,12 @@ class Storm {
   ClusterStormResult result_;
   Metrics metrics_;
   std::string dir_;
-  cluster::VirtualTime time_;
+  VirtualTime time_;
   Rng rng_;
   std::vector<std::unique_ptr<HostLoops>> machines_;  // Of the members.
-  std::unique_ptr<cluster::Loop> front_;
-  std::unique_ptr<cluster::MemberGroup> group_;
-  std::unique_ptr<cluster::LocalNodes> nodes_;
+  std::unique_ptr<Loop> front_;
+  std::unique_ptr<server::MemberGroup> group_;
+  std::unique_ptr<worker::LocalNodes> nodes_;
   std::vector<bool> node_alive_;
   std::optional<Replacement> replacement_;
   std::vector<Life> lives_;

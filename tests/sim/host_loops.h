@@ -8,16 +8,16 @@
 #include <string>
 #include <utility>
 
-#include "cluster/harness/virtual_time.h"
+#include "loops/virtual_time.h"
 #include "tests/sim/member_loop.h"
 
 namespace skiff::sim {
 
-class HostLoops final : public cluster::Loops {
+class HostLoops final : public Loops {
  public:
-  explicit HostLoops(cluster::VirtualTime* time) : time_(time), clock_(&time->clock()) {}
+  explicit HostLoops(VirtualTime* time) : time_(time), clock_(&time->clock()) {}
 
-  std::unique_ptr<cluster::Loop> New(const std::string& name) override {
+  std::unique_ptr<Loop> New(const std::string& name) override {
     return std::make_unique<HostLoop>(time_->New(name), &clock_);
   }
   WorkPool* pool() override { return time_->pool(); }
@@ -28,9 +28,9 @@ class HostLoops final : public cluster::Loops {
   HostClock& host_clock() { return clock_; }
 
  private:
-  class HostLoop final : public cluster::Loop {
+  class HostLoop final : public Loop {
    public:
-    HostLoop(std::unique_ptr<cluster::Loop> inner, const HostClock* clock)
+    HostLoop(std::unique_ptr<Loop> inner, const HostClock* clock)
         : inner_(std::move(inner)), clock_(clock) {}
     void Post(Task task) override { inner_->Post(std::move(task)); }
     TimerId PostAfter(absl::Duration delay, Task task) override {
@@ -43,11 +43,11 @@ class HostLoops final : public cluster::Loops {
     void Stop() override { inner_->Stop(); }
 
    private:
-    const std::unique_ptr<cluster::Loop> inner_;
+    const std::unique_ptr<Loop> inner_;
     const HostClock* const clock_;
   };
 
-  cluster::VirtualTime* const time_;
+  VirtualTime* const time_;
   HostClock clock_;
 };
 

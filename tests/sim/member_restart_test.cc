@@ -9,11 +9,11 @@
 #include "absl/strings/str_cat.h"
 #include "api/types.h"
 #include "client/informer.h"
-#include "cluster/harness/virtual_time.h"
-#include "cluster/membership/member_group.h"
+#include "loops/virtual_time.h"
 #include "network/simulated_network.h"
 #include "node/node.h"
 #include "runtime/fake/fake_runtime.h"
+#include "server/membership/member_group.h"
 #include "tests/temp_dir.h"
 
 namespace skiff::sim {
@@ -27,7 +27,7 @@ using StartTimes = std::map<std::string, absl::Time>;
 class MembersWithNodes {
  public:
   explicit MembersWithNodes(uint64_t seed) : time_(seed, /*permute=*/true) {
-    auto opened = cluster::MemberGroup::Open({}, &time_, nullptr, &metrics_);
+    auto opened = server::MemberGroup::Open({}, &time_, nullptr, &metrics_);
     REQUIRE(opened.ok());
     group_ = *std::move(opened);
     front_ = time_.New("front");
@@ -39,7 +39,7 @@ class MembersWithNodes {
   }
 
   bool up(int member) const { return machines_[member].kubelet != nullptr; }
-  cluster::MemberGroup& group() { return *group_; }
+  server::MemberGroup& group() { return *group_; }
   Executor* front() { return front_.get(); }
 
   void Pass(absl::Duration span) {
@@ -106,7 +106,7 @@ class MembersWithNodes {
   struct Machine {
     network::SimulatedNetwork network{"10.128.0.0/24"};
     runtime::FakeRuntime::Saved containers;  // While the process is down.
-    std::unique_ptr<cluster::Loop> loop;
+    std::unique_ptr<Loop> loop;
     std::unique_ptr<runtime::FakeRuntime> runtime;
     std::unique_ptr<node::Node> kubelet;
   };
@@ -132,11 +132,11 @@ class MembersWithNodes {
 
   TempDir dir_;
   Metrics metrics_;
-  cluster::VirtualTime time_;
-  std::unique_ptr<cluster::Loop> front_;
-  std::vector<std::unique_ptr<cluster::Loop>> stopped_loops_;
+  VirtualTime time_;
+  std::unique_ptr<Loop> front_;
+  std::vector<std::unique_ptr<Loop>> stopped_loops_;
   Machine machines_[kMembers];
-  std::unique_ptr<cluster::MemberGroup> group_;
+  std::unique_ptr<server::MemberGroup> group_;
   int pods_ = 0;
 };
 
@@ -199,7 +199,7 @@ TEST_CASE("AMemberWithoutAQuorumLeavesItsPodsAloneAndResumesPromptly") {
 
 TEST_CASE("AnInformerOfALaggingMemberSyncsOnlyWithAllAcknowledgedWrites") {
   MembersWithNodes members(2);
-  cluster::MemberGroup& group = members.group();
+  server::MemberGroup& group = members.group();
   group.Run([&] { group.Cut(2, true).IgnoreError(); });
   members.Pass(absl::Seconds(10));
   members.CreatePod(0);

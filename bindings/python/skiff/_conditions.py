@@ -1,4 +1,4 @@
-"""The conditions of `wait` on a Connection, as in src/cluster/objects/wait_condition.cc."""
+"""The conditions of `wait` on a Connection, as in src/sdk/objects/wait_condition.cc."""
 from __future__ import annotations
 
 import json

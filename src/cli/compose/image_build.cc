@@ -15,7 +15,7 @@
 #include "base/replace_file.h"
 #include "base/status.h"
 #include "cli/running_cluster.h"
-#include "cluster/nodes/images.h"
+#include "worker/nodes/images.h"
 
 namespace skiff::cli::compose {
 namespace {
@@ -71,7 +71,7 @@ absl::Status BuildArchive(const std::string& builder, const Build& build,
 absl::StatusOr<std::string> EnsureImage(const Build& build, const std::string& data_dir,
                                         bool rebuild) {
   SKIFF_ASSIGN_OR_RETURN(const std::string directory, FindDataDir(data_dir));
-  SKIFF_ASSIGN_OR_RETURN(const auto store, cluster::OpenImages(directory));
+  SKIFF_ASSIGN_OR_RETURN(const auto store, worker::OpenImages(directory));
   if (const auto image = store->Find(build.image); image.ok() && !rebuild) return image->id;
   const std::string builder = FindBuilder();
   if (builder.empty()) {

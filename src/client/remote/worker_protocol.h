@@ -25,10 +25,23 @@ namespace skiff::client {
 
 inline constexpr char kWorkerRoutes[] = "/skiff/v1/";
 inline constexpr char kCaRoute[] = "/skiff/v1/ca";
+inline constexpr char kClientCertificateRoute[] = "/skiff/v1/client-certificate";
 inline constexpr char kNodeRoute[] = "/skiff/v1/node";
 inline constexpr char kAddressRoute[] = "/skiff/v1/address";
 inline constexpr char kServersRoute[] = "/skiff/v1/servers";
 inline constexpr char kImageRoute[] = "/skiff/v1/image";
+
+// A Node's annotation with the "HOST:PORT" of its kubelet server.
+inline constexpr char kKubeletAddressAnnotation[] = "skiff.dev/kubelet-address";
+// Present on the Node of a worker that compares a caller's origin with that of its server.
+inline constexpr char kChecksOriginAnnotation[] = "skiff.dev/checks-origin";
+// The common name under which a member acts for its own nodes: as their kubelet server, and when it
+// fetches images for them.
+inline constexpr char kMemberKubeletName[] = "skiff:member";
+// The key in Enrollment::settings of a worker's such certificate, if the server has issued one.
+inline constexpr char kReportCertificateSetting[] = "reportCertificate";
+// The key in Enrollment::settings that is present if the server has the option ipv6_routed.
+inline constexpr char kIpv6RoutedSetting[] = "ipv6Routed";
 
 // The key in Enrollment::settings of api::ClusterNetwork::Encode().
 inline constexpr char kNetworkSetting[] = "network";

@@ -1,0 +1,1 @@
+skiff_room(datadir DEPS skiff_network skiff_runtime)

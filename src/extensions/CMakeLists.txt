@@ -1,0 +1,1 @@
+skiff_room(extensions DEPS skiff_sdk skiff_controllers skiff_scheduler)

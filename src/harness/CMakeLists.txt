@@ -1,0 +1,1 @@
+skiff_room(harness DEPS skiff_server skiff_extensions)

@@ -1,0 +1,1 @@
+skiff_room(images DEPS skiff_sdk)

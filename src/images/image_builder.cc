@@ -1,0 +1,273 @@
+#include "images/image_builder.h"
+
+#include <unistd.h>
+
+#include <filesystem>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "base/clock.h"
+#include "base/status.h"
+#include "images/image_step_pod.h"
+#include "node/config/registries_file.h"
+#include "runtime/image/copy_layer.h"
+#include "runtime/image/digest.h"
+#include "runtime/image/layer_stack.h"
+#include "runtime/linux/user.h"
+#include "sdk/images/image_definition.h"
+
+namespace skiff::images {
+namespace {
+
+constexpr absl::Duration kBuildPullProgressInterval = absl::Seconds(1);
+constexpr absl::Duration kFlightCancellationInterval = absl::Milliseconds(50);
+
+// The base, or one step.
+struct BuildStage {
+  const ImageStep* step = nullptr;
+  std::optional<sdk::BuildInput> input;
+  std::string input_digest;
+  std::string heading;
+  sdk::ImageNaming naming;
+};
+
+std::optional<std::string> CachedReference(const runtime::ImageStore& store,
+                                           const std::string& alias) {
+  const auto image = store.Find(alias);
+  if (!image.ok()) return std::nullopt;
+  const std::string repository = alias.substr(0, alias.find("-cache@")) + ":";
+  for (const std::string& reference : image->references) {
+    if (reference.starts_with(repository)) return reference;
+  }
+  return std::nullopt;
+}
+
+// Pulls the base if the store lacks it, or if the caller's secrets do not give access to it.
+absl::StatusOr<runtime::Image> FindBaseImage(const ImageTask& task,
+                                             const ImageDefinition& definition,
+                                             const std::string& name_space) {
+  runtime::PullRequest request;
+  request.image = definition.reference;
+  if (!definition.pull_secrets.empty()) {
+    std::vector<api::ObjectPtr> secrets;
+    for (const std::string& name : definition.pull_secrets) {
+      SKIFF_ASSIGN_OR_RETURN(secrets.emplace_back(),
+                             task.objects->Get({"secrets", name_space, name}));
+    }
+    SKIFF_ASSIGN_OR_RETURN(const ImageReference reference, ParseReference(request.image));
+    node::PullCredentials found = node::CredentialsFor(reference, secrets);
+    if (!found.problems.empty()) return absl::InvalidArgumentError(found.problems.front());
+    request.credentials = std::move(found.credentials);
+  }
+  auto stored = task.store()->Find(request.image);
+  if (stored.ok() && (!stored->pulled || runtime::MayUseImage(*stored, request.credentials))) {
+    if (stored->pulled) task.store()->MarkUsed(stored->id);
+    return stored;
+  }
+  task.progress(absl::StrCat("pulling ", request.image, "\n"));
+  request.progress = runtime::SummarizedProgress(
+      kBuildPullProgressInterval, [&](const std::string& text) { task.progress(text + "\n"); });
+  return task.puller->Pull(request, task.cancellation);
+}
+
+// Earlier releases cached steps that had lost their writes to a VOLUME, or had given the working
+// directory of a USER to root. The steps of other bases keep their keys.
+std::string CacheKeyOfBase(const runtime::Image& base) {
+  return base.volumes.empty() && base.user.empty() ? base.id : base.id + " v2";
+}
+
+absl::StatusOr<std::vector<BuildStage>> PlanStages(const ImageDefinition& definition,
+                                                   const std::string& base_key,
+                                                   const std::string& name_space,
+                                                   sdk::BuildInputs* inputs) {
+  std::vector<BuildStage> stages(definition.steps.size() + 1);
+  std::string key = base_key;
+  for (size_t i = 0; i < stages.size(); ++i) {
+    BuildStage& stage = stages[i];
+    if (i == 0) {
+      stage.heading = absl::StrCat("from ", definition.reference, definition.rootfs);
+      if (!definition.rootfs.empty()) stage.input = sdk::BuildInput{definition.rootfs, true};
+    } else {
+      stage.step = &definition.steps[i - 1];
+      stage.heading = absl::StrCat("step ", i, " of ", definition.steps.size(), ": ",
+                                   sdk::DescribeImageStep(*stage.step));
+      if (stage.step->kind == ImageStep::Kind::kCopy)
+        stage.input = sdk::BuildInput{stage.step->arguments[0]};
+    }
+    if (stage.input) {
+      const auto digest = inputs->Digest(*stage.input);
+      if (!digest.ok()) return Annotate(digest.status(), stage.heading);
+      stage.input_digest = *digest;
+    }
+    key = runtime::DigestOf(absl::StrCat(key, "\n", stage.input_digest, "\n",
+                                         i == 0 ? "" : sdk::ImageStepIdentity(*stage.step)));
+    stage.naming.repository = sdk::ClusterRepository(name_space, "build");
+    stage.naming.alias = absl::StrCat(stage.naming.repository, "-cache@", key);
+  }
+  return stages;
+}
+
+// Returns the stage's input, which ends with an error unless it has the digest in the cache key.
+absl::StatusOr<runtime::ByteSource> OpenVerified(const ImageTask& task, const BuildStage& stage,
+                                                 sdk::BuildInputs* inputs) {
+  SKIFF_ASSIGN_OR_RETURN(runtime::ByteSource source, inputs->Open(*stage.input));
+  return runtime::ByteSource(
+      [&task, &stage, source = std::move(source),
+       sha = std::make_shared<runtime::Sha256>()]() -> absl::StatusOr<absl::string_view> {
+        if (task.cancellation->cancelled()) return absl::CancelledError("it was cancelled");
+        SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, source());
+        sha->Update(piece);
+        if (!piece.empty() || sha->Finish() == stage.input_digest) return piece;
+        return absl::AbortedError(stage.input->path + " changed during the build: build again");
+      });
+}
+
+// Differs between servers, whose builds do not know of each other.
+std::string StepPodName(const runtime::ImageStore& store, const std::string& alias) {
+  char host[256] = "";
+  gethostname(host, sizeof host - 1);
+  return "image-build-" +
+         runtime::DigestHex(runtime::DigestOf(absl::StrCat(host, store.dir(), alias)))
+             .substr(0, 16);
+}
+
+// Returns a layer that creates `directory` for the image's USER, or "" if none is needed. A later
+// step would create it for root.
+absl::StatusOr<std::string> AddWorkingDirLayer(const runtime::Image& image,
+                                               const std::string& directory,
+                                               runtime::Staging* staging) {
+  if (image.user.empty() || directory.empty()) return "";
+  const auto user = runtime::ResolveUser({}, image);  // A later step may add an unknown user.
+  if (!user.ok() || user->uid == 0 ||
+      !runtime::FindStacked(image.layer_dirs, directory).paths.empty()) {
+    return "";
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::string tar, runtime::EmptyDirectoryTar(user->uid, user->gid));
+  absl::string_view rest = tar;
+  return staging->AddNewLayer(
+      [&rest]() -> absl::StatusOr<absl::string_view> { return std::exchange(rest, {}); },
+      runtime::CopyInto(image.layer_dirs, directory, SystemClock().Now()));
+}
+
+// Builds a stage that needs no pod. The copy of a base gets an ID of its own, so that its original
+// still needs its pull secret and can be collected.
+absl::StatusOr<std::string> DeriveImage(const ImageTask& task, const BuildStage& stage,
+                                        const std::string& parent, sdk::BuildInputs* inputs) {
+  SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, task.store()->Find(parent));
+  SKIFF_ASSIGN_OR_RETURN(const std::string json, task.store()->ReadConfig(image.id));
+  SKIFF_ASSIGN_OR_RETURN(sdk::ImageConfig config, sdk::ImageConfig::Parse(json));
+  SKIFF_ASSIGN_OR_RETURN(const auto staging, task.store()->NewStaging());
+  std::string diff_id;
+  if (const ImageStep* const step = stage.step) {
+    const auto absolute = [&](const std::string& path) {
+      return (std::filesystem::path("/") / config.working_dir() / path).string();
+    };
+    for (const auto& [name, value] : step->env) config.SetEnv(name, value);
+    if (step->kind == ImageStep::Kind::kWorkdir) config.SetWorkingDir(absolute(step->arguments[0]));
+    if (step->kind == ImageStep::Kind::kCopy) {
+      SKIFF_ASSIGN_OR_RETURN(const runtime::ByteSource tar, OpenVerified(task, stage, inputs));
+      SKIFF_ASSIGN_OR_RETURN(
+          diff_id, staging->AddNewLayer(
+                       tar, runtime::CopyInto(image.layer_dirs, absolute(step->arguments[1]),
+                                              SystemClock().Now())));
+    }
+  }
+  if (stage.step == nullptr || stage.step->kind == ImageStep::Kind::kWorkdir) {
+    SKIFF_ASSIGN_OR_RETURN(diff_id, AddWorkingDirLayer(image, config.working_dir(), staging.get()));
+  }
+  config.AddStep(stage.step == nullptr ? stage.heading : sdk::DescribeImageStep(*stage.step),
+                 diff_id);
+  return config.Commit(task.store(), *staging, stage.naming);
+}
+
+absl::StatusOr<std::string> BuildOneStage(const ImageTask& task, const BuildStage& stage,
+                                          const std::string& parent, const std::string& name_space,
+                                          sdk::BuildInputs* inputs) {
+  if (stage.step == nullptr && stage.input) {
+    SKIFF_ASSIGN_OR_RETURN(const runtime::ByteSource tar, OpenVerified(task, stage, inputs));
+    return sdk::ImportRootfs(task.store(), tar, sdk::ImageConfig(), stage.naming);
+  }
+  if (stage.step == nullptr || sdk::CommandOfImageStep(*stage.step).words.empty()) {
+    return DeriveImage(task, stage, parent, inputs);
+  }
+  return RunStepInPod(task, {name_space, StepPodName(*task.store(), stage.naming.alias), parent,
+                             *stage.step, stage.naming});
+}
+
+}  // namespace
+
+struct ImageBuilder::Flight {
+  std::optional<absl::StatusOr<std::string>> result;
+};
+
+absl::StatusOr<std::string> ImageBuilder::BuildOnce(
+    const ImageTask& task, const std::string& alias,
+    absl::FunctionRef<absl::StatusOr<std::string>()> build) {
+  const auto own = std::make_shared<Flight>();
+  while (true) {
+    if (task.cancellation->cancelled()) return absl::CancelledError("it was cancelled");
+    std::shared_ptr<Flight> other;
+    {
+      const MutexLock lock(&mutex_);
+      other = flights_.emplace(alias, own).first->second;
+    }
+    if (other == own) break;
+    task.progress("waiting for the same step of another build\n");
+    const MutexLock lock(&mutex_);
+    while (!task.cancellation->cancelled() &&
+           !finished_.AwaitFor(&mutex_, kFlightCancellationInterval,
+                               [&] { return other->result.has_value(); })) {
+    }
+    // Other failures may be due to the other caller: its rights, its files or its cancellation.
+    const auto result = other->result.value_or(absl::CancelledError());
+    if (result.ok() || absl::IsFailedPrecondition(result.status())) return result;
+  }
+  const std::optional<std::string> cached = CachedReference(*task.store(), alias);
+  absl::StatusOr<std::string> result = cached ? absl::StatusOr<std::string>(*cached) : build();
+  const MutexLock lock(&mutex_);
+  own->result = result;
+  flights_.erase(alias);
+  finished_.NotifyAll();
+  return result;
+}
+
+absl::StatusOr<std::string> ImageBuilder::Build(const ImageTask& task,
+                                                const ImageDefinition& definition,
+                                                const std::string& name_space,
+                                                sdk::BuildInputs* inputs) {
+  std::string reference;
+  std::string base_key;
+  if (!definition.reference.empty()) {
+    const auto base = FindBaseImage(task, definition, name_space);
+    if (!base.ok()) return Annotate(base.status(), "base image " + definition.reference);
+    if (definition.steps.empty() && definition.pull_secrets.empty()) return definition.reference;
+    reference = base->id;
+    base_key = CacheKeyOfBase(*base);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<BuildStage> stages,
+                         PlanStages(definition, base_key, name_space, inputs));
+  size_t next = stages.size();
+  bool needs_content = false;
+  for (; next > 0; --next) {
+    if (const auto cached = CachedReference(*task.store(), stages[next - 1].naming.alias)) {
+      reference = *cached;
+      break;
+    }
+    needs_content = needs_content || stages[next - 1].input.has_value();
+  }
+  if (next == stages.size()) return reference;
+  if (needs_content && !inputs->HasContent()) return "";
+  for (size_t i = 0; i < stages.size(); ++i) {
+    const BuildStage& stage = stages[i];
+    task.progress(absl::StrCat(stage.heading, i < next ? " (cached)\n" : "\n"));
+    if (i < next) continue;
+    const auto built = BuildOnce(task, stage.naming.alias, [&] {
+      return BuildOneStage(task, stage, reference, name_space, inputs);
+    });
+    if (!built.ok()) return Annotate(built.status(), stage.heading);
+    reference = *built;
+  }
+  return reference;
+}
+
+}  // namespace skiff::images

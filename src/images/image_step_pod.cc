@@ -1,0 +1,202 @@
+#include "images/image_step_pod.h"
+
+#include <memory>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "api/containers.h"
+#include "base/status.h"
+#include "client/node_features.h"
+#include "images/stream_reader.h"
+#include "runtime/image/manifest.h"
+#include "sdk/images/image_definition.h"
+#include "sdk/pods/workload_pods.h"
+
+namespace skiff::images {
+namespace {
+
+constexpr char kStepContainer[] = "step";
+constexpr char kImageBuildLabel[] = "skiff.dev/image-build";
+constexpr size_t kKeptStepOutputBytes = 8 << 10;
+constexpr absl::Duration kStepCancellationInterval = absl::Milliseconds(200);
+constexpr int kIntervalsBetweenReports = 25;
+
+// Kubernetes would expand $(NAME).
+std::string WithoutExpansion(const std::string& text) {
+  return absl::StrReplaceAll(text, {{"$", "$$"}});
+}
+
+std::string StepPodManifest(const StepPodRequest& request, bool has_volumes) {
+  auto pod = std::make_unique<corev1::Pod>();
+  pod->mutable_metadata()->set_name(request.name);
+  (*pod->mutable_metadata()->mutable_labels())[kImageBuildLabel] = "true";
+  (*pod->mutable_metadata()->mutable_annotations())[kKeepFilesAnnotation] = "true";
+  // Other steps can also run on a worker that does not know this annotation.
+  if (has_volumes) {
+    (*pod->mutable_metadata()->mutable_annotations())[client::kKeepVolumesAnnotation] = "true";
+  }
+  corev1::PodSpec* const spec = pod->mutable_spec();
+  spec->set_restart_policy("Never");
+  spec->set_runtime_class_name("linux");
+  spec->set_termination_grace_period_seconds(0);
+  spec->set_automount_service_account_token(false);
+  spec->set_enable_service_links(false);
+  (*spec->mutable_node_selector())["kubernetes.io/arch"] = runtime::NativePlatform().architecture;
+  corev1::Container* const container = spec->add_containers();
+  container->set_name(kStepContainer);
+  container->set_image(request.image);
+  container->mutable_security_context()->set_run_as_user(0);
+  container->mutable_security_context()->set_run_as_group(0);
+  const sdk::StepCommand command = sdk::CommandOfImageStep(request.step);
+  for (const std::string& word : command.words) container->add_command(WithoutExpansion(word));
+  for (const auto& [name, value] : command.env) {
+    corev1::EnvVar* const variable = container->add_env();
+    variable->set_name(name);
+    variable->set_value(WithoutExpansion(value));
+  }
+  for (const std::string& secret : request.step.secrets) {
+    container->add_env_from()->mutable_secret_ref()->mutable_local_object_reference()->set_name(
+        secret);
+  }
+  return *api::Object::Make(std::move(pod))->Json();
+}
+
+const corev1::ContainerState& StepStateOf(const corev1::Pod& pod) {
+  const corev1::ContainerStatus* const status = api::FindContainerStatus(pod, kStepContainer);
+  return status == nullptr ? corev1::ContainerState::default_instance() : status->state();
+}
+
+// A waiting reason other than these is a failure that the node would retry for ever.
+bool StepHasEnded(const corev1::Pod& pod) {
+  const std::string& waiting = StepStateOf(pod).waiting().reason();
+  return StepStateOf(pod).has_terminated() || pod.status().phase() == "Failed" ||
+         (!waiting.empty() && waiting != "ContainerCreating" && waiting != "PodInitializing");
+}
+
+bool StepHasStarted(const corev1::Pod& pod) {
+  return StepStateOf(pod).has_running() || StepHasEnded(pod);
+}
+
+// Returns "" if the command has succeeded.
+std::string FailureOfStep(const corev1::Pod& pod) {
+  const corev1::ContainerState& state = StepStateOf(pod);
+  if (!pod.status().reason().empty()) {
+    return absl::StrCat("was stopped: ", pod.status().reason(), ": ", pod.status().message());
+  }
+  if (!state.has_terminated()) {
+    return absl::StrCat("cannot start: ", state.waiting().reason(), ": ",
+                        state.waiting().message());
+  }
+  const corev1::ContainerStateTerminated& end = state.terminated();
+  if (end.exit_code() == 0) return "";
+  if (end.reason() == "StartError") return "cannot start: " + end.message();
+  return absl::StrCat("exited with code ", end.exit_code(),
+                      end.reason() == "Error" ? "" : " (" + end.reason() + ")");
+}
+
+class StepPod {
+ public:
+  StepPod(const ImageTask& task, const StepPodRequest& request)
+      : task_(task), request_(request), ref_{"pods", request.name_space, request.name} {}
+
+  absl::Status Create() {
+    SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, task_.store()->Find(request_.image));
+    const std::string manifest = StepPodManifest(request_, !image.volumes.empty());
+    absl::Status created = task_.objects->Create(manifest, request_.name_space).status();
+    if (!absl::IsAlreadyExists(created)) return created;
+    SKIFF_RETURN_IF_ERROR(Delete());
+    return task_.objects->Create(manifest, request_.name_space).status();
+  }
+
+  absl::Status Delete() { return task_.objects->Delete(ref_, 0); }
+
+  absl::StatusOr<std::string> Finish() {
+    SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, Await(StepHasStarted));
+    if (!StepStateOf(object->As<corev1::Pod>()).has_waiting()) {
+      const absl::Status followed = FollowOutput(object->As<corev1::Pod>());
+      if (absl::IsCancelled(followed)) return followed;
+      if (!followed.ok())
+        task_.progress(absl::StrCat("no more output: ", followed.message(), "\n"));
+    }
+    SKIFF_ASSIGN_OR_RETURN(object, Await(StepHasEnded));
+    const auto& pod = object->As<corev1::Pod>();
+    if (const std::string failure = FailureOfStep(pod); !failure.empty()) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the command `", absl::StrJoin(sdk::CommandOfImageStep(request_.step).words, " "), "` ",
+          failure, output_.empty() ? "" : "; its output ends with:\n", PrintableOutput()));
+    }
+    return SnapshotContainer(task_, pod, kStepContainer, sdk::DescribeImageStep(request_.step),
+                             request_.naming);
+  }
+
+ private:
+  // A message must be UTF-8, which a JSON string ensures.
+  std::string PrintableOutput() const {
+    const auto text = api::JsonValue::Parse(api::JsonString(output_));
+    return absl::StrReplaceAll(absl::StripTrailingAsciiWhitespace(text.ok() ? text->text() : ""),
+                               {{absl::string_view("\0", 1), ""}});
+  }
+
+  absl::StatusOr<api::ObjectPtr> Await(bool (*holds)(const corev1::Pod&)) {
+    for (int interval = 1; !task_.cancellation->cancelled(); ++interval) {
+      const absl::Status status = task_.objects->WaitUntil(
+          ref_, [holds](const api::Object& pod) { return holds(pod.As<corev1::Pod>()); },
+          "the step", kStepCancellationInterval);
+      if (status.ok()) return task_.objects->Get(ref_);
+      if (absl::IsNotFound(status)) return absl::AbortedError("its pod was deleted");
+      if (!absl::IsDeadlineExceeded(status)) return status;
+      if (interval % kIntervalsBetweenReports != 0) continue;
+      task_.progress(
+          absl::StrCat("waiting: ", sdk::ExplainPods(*task_.objects, ref_, false), "\n"));
+    }
+    return absl::CancelledError("it was cancelled");
+  }
+
+  absl::Status FollowOutput(const corev1::Pod& pod) {
+    client::NodeApi* const node = task_.nodes->Find(pod.spec().node_name());
+    if (node == nullptr) return absl::UnavailableError("the pod's node cannot be reached");
+    StreamReader reader(task_.loop, task_.cancellation);
+    const std::shared_ptr<StreamReader::Feed> feed = reader.feed();
+    client::LogOptions options;
+    options.container = kStepContainer;
+    options.follow = true;
+    node->StreamLogs(request_.name_space, request_.name, std::move(options), task_.loop,
+                     {[feed](std::string data) { feed->Push(std::move(data)); },
+                      [feed](absl::Status status) { feed->End(std::move(status)); }},
+                     [feed](absl::StatusOr<std::unique_ptr<client::LogStream>> opened) {
+                       if (!opened.ok()) return feed->End(opened.status());
+                       const std::shared_ptr<client::LogStream> stream = *std::move(opened);
+                       feed->Attach([stream](bool paused) { stream->Pause(paused); });
+                     });
+    while (true) {
+      SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, reader.Read());
+      if (piece.empty()) break;
+      task_.progress(std::string(piece));
+      absl::StrAppend(&output_, piece);
+      output_.erase(0, output_.size() - std::min(output_.size(), kKeptStepOutputBytes));
+    }
+    if (!output_.empty() && output_.back() != '\n') task_.progress("\n");
+    return absl::OkStatus();
+  }
+
+  const ImageTask& task_;
+  const StepPodRequest& request_;
+  const ObjectRef ref_;
+  std::string output_;  // Its end.
+};
+
+}  // namespace
+
+absl::StatusOr<std::string> RunStepInPod(const ImageTask& task, const StepPodRequest& request) {
+  StepPod pod(task, request);
+  SKIFF_RETURN_IF_ERROR(pod.Create());
+  absl::StatusOr<std::string> reference = pod.Finish();
+  if (const absl::Status deleted = pod.Delete(); !deleted.ok()) {
+    task.progress(absl::StrCat("cannot delete pod ", request.name, ": ", deleted.message(), "\n"));
+  }
+  return reference;
+}
+
+}  // namespace skiff::images

@@ -1,0 +1,1 @@
+skiff_room(loops DEPS skiff_client skiff_http)

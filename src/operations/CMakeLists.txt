@@ -1,0 +1,1 @@
+skiff_room(operations DIRS admin backups manifests recovery DEPS skiff_server)

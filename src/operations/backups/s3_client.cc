@@ -1,0 +1,170 @@
+#include "operations/backups/s3_client.h"
+
+#include <curl/curl.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "base/clock.h"
+#include "base/percent_encode.h"
+#include "base/status.h"
+#include "operations/backups/s3_response.h"
+#include "runtime/image/digest.h"
+#include "runtime/image/staging.h"
+
+namespace skiff::operations {
+namespace {
+
+// The delays between these attempts add up to 16 seconds.
+constexpr int kS3Attempts = 8;
+constexpr int kLongestS3DelayMs = 4000;
+constexpr int kLongestS3RetryAfterSeconds = 30;
+
+std::string S3Hmac(absl::string_view key, absl::string_view text) {
+  unsigned char out[32] = {};
+  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+       reinterpret_cast<const unsigned char*>(text.data()), text.size(), out, nullptr);
+  return {reinterpret_cast<const char*>(out), sizeof out};
+}
+
+std::string S3Hash(absl::string_view bytes) { return runtime::DigestHex(runtime::DigestOf(bytes)); }
+
+// Returns "" if OpenSSL has no MD5, as in FIPS mode.
+std::string S3ContentMd5(absl::string_view bytes) {
+  unsigned char out[16] = {};
+  if (EVP_Digest(bytes.data(), bytes.size(), out, nullptr, EVP_md5(), nullptr) != 1) return "";
+  return absl::Base64Escape({reinterpret_cast<const char*>(out), sizeof out});
+}
+
+http::ClientOptions S3HttpOptions(const S3Config& config) {
+  http::ClientOptions options;
+  options.tls.ca_pem = config.ca_pem;
+  options.proxy_from_environment = true;
+  return options;
+}
+
+// S3 may send the status 200 before it knows the outcome, and an error document after it.
+bool S3Succeeded(const S3Request& request, const http::ClientResponse& response) {
+  if (response.status / 100 != 2) return false;
+  if (!request.range.empty()) return true;
+  if (!request.result.empty()) return IsWholeS3Document(response.body, request.result);
+  if (absl::StrContains(response.body, "<Error")) return false;
+  if (request.method != "PUT" || !response.Header("ETag").empty()) return true;
+  return response.body.empty() && !request.query.contains("partNumber");
+}
+
+absl::Duration S3RetryDelay(int attempt, const absl::StatusOr<http::ClientResponse>& response) {
+  int seconds = 0;
+  if (!response.ok() || !absl::SimpleAtoi(response->Header("Retry-After"), &seconds)) seconds = 0;
+  return std::max(absl::Milliseconds(std::min(125 << attempt, kLongestS3DelayMs)),
+                  absl::Seconds(std::min(seconds, kLongestS3RetryAfterSeconds)));
+}
+
+}  // namespace
+
+S3Client::S3Client(S3Config config, http::Cancellation* cancellation)
+    : config_(std::move(config)), cancellation_(cancellation), http_(S3HttpOptions(config_)) {
+  ReloadCredentials().IgnoreError();  // It is reported if the former credentials are rejected.
+}
+
+absl::StatusOr<http::ClientResponse> S3Client::Call(const S3Request& request) {
+  const int attempts = std::exchange(exhausted_, false) ? 2 : kS3Attempts;
+  for (int attempt = 1;; ++attempt) {
+    auto response = http_.Do(Signed(request), {}, &cancellation_);
+    if (response.ok() && S3Succeeded(request, *response)) return response;
+    absl::Status error = response.ok() ? HandleRejection(*response) : response.status();
+    if (absl::IsDeadlineExceeded(error)) error = absl::UnavailableError(error.message());
+    if (absl::IsUnavailable(error)) {
+      if (attempt < attempts && cancellation_.Sleep(S3RetryDelay(attempt, response))) continue;
+      exhausted_ = true;
+    }
+    return Annotate(error, absl::StrCat(request.method, " ", config_.endpoint, "/", config_.bucket,
+                                        "/", request.key));
+  }
+}
+
+absl::Status S3Client::HandleRejection(const http::ClientResponse& response) {
+  const time_t server_time = curl_getdate(response.Header("Date").c_str(), nullptr);
+  if (S3Element(response.body, "Code") == "RequestTimeTooSkewed" && server_time > 0) {
+    clock_offset_ = absl::FromTimeT(server_time) - SystemClock().Now();
+  }
+  absl::Status error = S3Error(response);
+  // Servers differ in the codes that they use for expired and revoked credentials.
+  if (response.status != 400 && response.status != 401 && response.status != 403) return error;
+  const absl::StatusOr<bool> renewed = ReloadCredentials();
+  if (!renewed.ok()) {
+    return {error.code(), absl::StrCat(error.message(), "; cannot read the credentials again: ",
+                                       renewed.status().message())};
+  }
+  return *renewed ? absl::UnavailableError(error.message()) : error;
+}
+
+absl::StatusOr<bool> S3Client::ReloadCredentials() {
+  if (config_.source_file.empty()) return false;
+  SKIFF_ASSIGN_OR_RETURN(BackupConfig current, ReadBackupConfig(config_.source_file));
+  if (current.s3.endpoint != config_.endpoint || current.s3.bucket != config_.bucket) {
+    return absl::FailedPreconditionError(config_.source_file +
+                                         " now names another destination; restart Skiff to use it");
+  }
+  const auto credentials = [](S3Config& of) {
+    return std::tie(of.access_key_id, of.secret_access_key, of.session_token);
+  };
+  if (credentials(config_) == credentials(current.s3)) return false;
+  credentials(config_) = credentials(current.s3);
+  return true;
+}
+
+http::ClientRequest S3Client::Signed(const S3Request& call) const {
+  const size_t host_at = config_.endpoint.find("//") + 2;
+  const std::string host =
+      (config_.virtual_hosted ? config_.bucket + "." : "") + config_.endpoint.substr(host_at);
+  const std::string path = absl::StrCat(config_.virtual_hosted ? "" : "/" + config_.bucket, "/",
+                                        PercentEncode(call.key, "-._~/"));
+  const std::string parameters =
+      absl::StrJoin(call.query, "&", [](std::string* out, const auto& one) {
+        absl::StrAppend(out, one.first, "=", PercentEncode(one.second, "-._~"));
+      });
+  const std::string time =
+      absl::FormatTime("%Y%m%dT%H%M%SZ", SystemClock().Now() + clock_offset_, absl::UTCTimeZone());
+  const std::string body_hash = S3Hash(call.body);
+  S3Fields headers = {{"host", host}, {"x-amz-content-sha256", body_hash}, {"x-amz-date", time}};
+  if (!config_.session_token.empty()) headers["x-amz-security-token"] = config_.session_token;
+  // A bucket with Object Lock rejects an upload without a checksum. Unlike x-amz-checksum-*, this
+  // header is known to every S3-compatible server.
+  if (const std::string md5 = call.method == "PUT" ? S3ContentMd5(call.body) : ""; !md5.empty()) {
+    headers["content-md5"] = md5;
+  }
+  const std::string names =
+      absl::StrJoin(headers, ";", [](std::string* out, const auto& one) { *out += one.first; });
+  const std::string canonical = absl::StrCat(call.method, "\n", path, "\n", parameters, "\n",
+                                             absl::StrJoin(headers, "\n", absl::PairFormatter(":")),
+                                             "\n\n", names, "\n", body_hash);
+  const std::string scope = time.substr(0, 8) + "/" + config_.region + "/s3/aws4_request";
+  std::string secret = "AWS4" + config_.secret_access_key;
+  for (const absl::string_view step : absl::StrSplit(scope, '/')) secret = S3Hmac(secret, step);
+  const std::string signature = absl::BytesToHexString(S3Hmac(
+      secret, absl::StrCat("AWS4-HMAC-SHA256\n", time, "\n", scope, "\n", S3Hash(canonical))));
+  http::ClientRequest request;
+  request.method = call.method;
+  request.url = absl::StrCat(config_.endpoint.substr(0, host_at), host, path,
+                             parameters.empty() ? "" : "?", parameters);
+  request.headers = {headers.begin(), headers.end()};
+  request.headers.emplace_back(
+      "Authorization", absl::StrCat("AWS4-HMAC-SHA256 Credential=", config_.access_key_id, "/",
+                                    scope, ", SignedHeaders=", names, ", Signature=", signature));
+  if (!call.range.empty()) request.headers.emplace_back("Range", call.range);
+  request.borrowed_body = call.body;
+  // The upload counts as a stall, so it gets a second for each 16 KiB.
+  request.stall_timeout = absl::Seconds(60 + static_cast<int64_t>(call.body.size() >> 14));
+  request.max_body_bytes = 64 << 20;
+  return request;
+}
+
+}  // namespace skiff::operations

@@ -1,0 +1,201 @@
+#include "sdk/images/image_definition.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+
+namespace skiff::sdk {
+namespace {
+
+using StepKind = ImageStep::Kind;
+
+constexpr size_t kMostImageSteps = 400;
+
+struct StepName {
+  StepKind kind;
+  absl::string_view json;
+  absl::string_view shown;
+};
+constexpr StepName kStepNames[] = {{StepKind::kRun, "run", "run"},
+                                   {StepKind::kAptInstall, "aptInstall", "apt_install"},
+                                   {StepKind::kPipInstall, "pipInstall", "pip_install"},
+                                   {StepKind::kCopy, "copy", "copy"},
+                                   {StepKind::kEnv, "env", "env"},
+                                   {StepKind::kWorkdir, "workdir", "workdir"}};
+
+constexpr char kAptScript[] =
+    "apt-get update && apt-get install -y --no-install-recommends \"$@\" && apt-get clean && "
+    "rm -rf /var/lib/apt/lists/*";
+
+bool ReadDefinitionText(const api::JsonValue& value, std::string* out) {
+  *out = value.text();
+  return value.is_string();
+}
+
+bool ReadDefinitionTexts(const api::JsonValue& value, std::vector<std::string>* out) {
+  for (const api::JsonValue& item : value.items()) {
+    if (!ReadDefinitionText(item, &out->emplace_back())) return false;
+  }
+  return value.is_array();
+}
+
+bool ReadStepMember(const std::string& name, const api::JsonValue& value, ImageStep* step,
+                    int* kinds) {
+  if (name == "secrets") return ReadDefinitionTexts(value, &step->secrets);
+  if (name == "indexUrl") return ReadDefinitionText(value, &step->index_url);
+  const auto* known = std::find_if(std::begin(kStepNames), std::end(kStepNames),
+                                   [&](const StepName& each) { return each.json == name; });
+  if (known == std::end(kStepNames)) return false;
+  ++*kinds;
+  step->kind = known->kind;
+  if (step->kind == StepKind::kWorkdir) {
+    return ReadDefinitionText(value, &step->arguments.emplace_back());
+  }
+  if (step->kind != StepKind::kEnv) return ReadDefinitionTexts(value, &step->arguments);
+  for (const auto& [variable, text] : value.entries()) {
+    if (!ReadDefinitionText(text, &step->env[variable])) return false;
+  }
+  return value.is_object();
+}
+
+absl::StatusOr<ImageStep> ParseImageStep(const api::JsonValue& json) {
+  ImageStep step;
+  int kinds = 0;
+  for (const auto& [name, value] : json.entries()) {
+    if (ReadStepMember(name, value, &step, &kinds)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("a step's member \"", name, "\" is unknown or has the wrong type"));
+  }
+  if (kinds == 1) return step;
+  return absl::InvalidArgumentError(
+      "a step must have one of run, aptInstall, pipInstall, copy, env and workdir");
+}
+
+// Returns "" if there is none.
+std::string ProblemOfImageStep(const ImageStep& step) {
+  const std::vector<std::string>& words = step.arguments;
+  const auto any = [&words](auto test) { return std::any_of(words.begin(), words.end(), test); };
+  const auto has_nul = [](const std::string& text) { return absl::StrContains(text, '\0'); };
+  if (any(has_nul)) return "an argument has a zero byte";
+  const bool runs = !CommandOfImageStep(step).words.empty();
+  if (!step.secrets.empty() && !runs) return "only a step that runs a command takes secrets";
+  if (!step.index_url.empty() && step.kind != StepKind::kPipInstall) return "it takes no index URL";
+  if (!step.env.empty() && step.kind != StepKind::kEnv) return "it takes no variables";
+  switch (step.kind) {
+    case StepKind::kRun:
+      return words.empty() || words[0].empty() ? "the command is empty" : "";
+    case StepKind::kAptInstall:
+    case StepKind::kPipInstall:
+      if (words.empty()) return "it names no package";
+      return any([](const std::string& word) { return word.empty() || word[0] == '-'; })
+                 ? "a package is empty or begins with a dash; use run to pass options"
+                 : "";
+    case StepKind::kCopy:
+      if (words.size() != 2 || words[0].empty() || words[1].empty()) {
+        return "it needs a source and a destination";
+      }
+      return absl::StrContains("/" + words[1], "/.wh.") ? "a name cannot begin with .wh." : "";
+    case StepKind::kEnv:
+      for (const auto& [name, value] : step.env) {
+        if (!name.empty() && !absl::StrContains(name, '=') && !has_nul(name + value)) continue;
+        return "a name is empty or has \"=\", or a variable has a zero byte";
+      }
+      return "";
+    case StepKind::kWorkdir:
+      return words.size() != 1 || words[0].empty() ? "it needs one directory" : "";
+  }
+  return "its kind is unknown";
+}
+
+}  // namespace
+
+absl::StatusOr<ImageDefinition> ParseImageDefinition(const api::JsonValue& json) {
+  ImageDefinition out;
+  for (const auto& [name, value] : json.entries()) {
+    if (name == "steps" && value.is_array()) {
+      for (const api::JsonValue& step : value.items()) {
+        SKIFF_ASSIGN_OR_RETURN(out.steps.emplace_back(), ParseImageStep(step));
+      }
+    } else if (!(name == "registry" && ReadDefinitionText(value, &out.reference)) &&
+               !(name == "rootfs" && ReadDefinitionText(value, &out.rootfs)) &&
+               !(name == "pullSecrets" && ReadDefinitionTexts(value, &out.pull_secrets))) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "the image definition's member \"", name,
+          "\" has the wrong type, or is not one of registry, rootfs, pullSecrets, steps"));
+    }
+  }
+  return out;
+}
+
+absl::StatusOr<ImageDefinition> ParseImageDefinitionText(const std::string& json) {
+  const auto parsed = api::JsonValue::Parse(json);
+  if (!parsed.ok()) return Annotate(parsed.status(), "the image definition");
+  return ParseImageDefinition(*parsed);
+}
+
+absl::Status CheckImageDefinition(const ImageDefinition& definition) {
+  if (definition.reference.empty() == definition.rootfs.empty() ||
+      absl::StrContains(definition.rootfs, '\0')) {
+    return absl::InvalidArgumentError(
+        "an image definition needs either a base image or a root file system");
+  }
+  if (definition.steps.size() > kMostImageSteps) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("an image definition may have ", kMostImageSteps, " steps"));
+  }
+  for (size_t i = 0; i < definition.steps.size(); ++i) {
+    const std::string problem = ProblemOfImageStep(definition.steps[i]);
+    if (problem.empty()) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("step ", i + 1, " of the image definition: ", problem));
+  }
+  return absl::OkStatus();
+}
+
+std::string DescribeImageStep(const ImageStep& step) {
+  std::string out;
+  for (const StepName& name : kStepNames) {
+    if (name.kind == step.kind) out = std::string(name.shown);
+  }
+  for (const std::string& word : step.arguments) absl::StrAppend(&out, " ", word);
+  for (const auto& [name, value] : step.env) absl::StrAppend(&out, " ", name);
+  return out;
+}
+
+std::string ImageStepIdentity(const ImageStep& step) {
+  std::string out = absl::StrCat(static_cast<int>(step.kind));
+  const auto add = [&out](char role, const std::string& text) {
+    absl::StrAppend(&out, absl::string_view(&role, 1), text.size(), ":", text);
+  };
+  for (size_t i = step.kind == StepKind::kCopy ? 1 : 0; i < step.arguments.size(); ++i) {
+    add('a', step.arguments[i]);
+  }
+  for (const auto& [name, value] : step.env) add('e', absl::StrCat(name, "=", value));
+  for (const std::string& secret : step.secrets) add('s', secret);
+  add('i', step.index_url);
+  return out;
+}
+
+StepCommand CommandOfImageStep(const ImageStep& step) {
+  StepCommand command;
+  if (step.kind == StepKind::kAptInstall) {
+    command = {{"sh", "-c", kAptScript, "apt_install"}, {{"DEBIAN_FRONTEND", "noninteractive"}}};
+  } else if (step.kind == StepKind::kPipInstall) {
+    // Variables, because older versions of pip reject these as options.
+    command = {{"python3", "-m", "pip", "install", "--no-cache-dir"},
+               {{"PIP_BREAK_SYSTEM_PACKAGES", "1"},
+                {"PIP_DISABLE_PIP_VERSION_CHECK", "1"},
+                {"PIP_ROOT_USER_ACTION", "ignore"}}};
+    if (!step.index_url.empty()) command.env["PIP_INDEX_URL"] = step.index_url;
+  } else if (step.kind != StepKind::kRun) {
+    return command;
+  }
+  command.words.insert(command.words.end(), step.arguments.begin(), step.arguments.end());
+  return command;
+}
+
+}  // namespace skiff::sdk

@@ -1,0 +1,58 @@
+// The files that an image build takes from its caller: a root file system, and what it copies.
+//
+// Threads: LocalInputs from any, also several at once. Calls block on disk.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "runtime/image/byte_stream.h"
+#include "sdk/images/image_config.h"
+#include "skiff/images.h"
+
+namespace skiff::sdk {
+
+struct BuildInput {
+  std::string path;  // On the caller's machine.
+  bool is_rootfs = false;
+  auto operator<=>(const BuildInput&) const = default;
+};
+
+// Returns the root file system, if there is one, and then the source of each copy step.
+std::vector<BuildInput> InputsOfDefinition(const ImageDefinition& definition);
+
+// An input is a tar: a packed directory or file, or the archive of a root file system as it is.
+class BuildInputs {
+ public:
+  virtual ~BuildInputs() = default;
+  virtual absl::StatusOr<std::string> Digest(const BuildInput& input) = 0;
+  // False if only the digests are known.
+  virtual bool HasContent() const { return true; }
+  virtual absl::StatusOr<runtime::ByteSource> Open(const BuildInput& input) = 0;
+};
+
+// Inputs on this machine. Files whose inodes have not changed are not read again for their digest.
+class LocalInputs final : public BuildInputs {
+ public:
+  absl::StatusOr<std::string> Digest(const BuildInput& input) override;
+  absl::StatusOr<runtime::ByteSource> Open(const BuildInput& input) override;
+
+ private:
+  struct Known {
+    std::string fingerprint;
+    std::string digest;
+  };
+  Mutex mutex_;
+  std::map<BuildInput, Known> known_ ABSL_GUARDED_BY(mutex_);
+};
+
+// Writes an input to `fd`, unless that is -1, for an upload to a server. Returns its digest.
+absl::StatusOr<std::string> PackBuildInput(const BuildInput& input, int fd);
+
+// Makes an image whose only layer is `tar`, which may be compressed. Returns its reference.
+absl::StatusOr<std::string> ImportRootfs(runtime::ImageStore* store, const runtime::ByteSource& tar,
+                                         ImageConfig config, const ImageNaming& naming);
+
+}  // namespace skiff::sdk

@@ -1,0 +1,21 @@
+// What a finished job tells: its terminal condition and how its containers ended.
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "sdk/objects/objects.h"
+#include "skiff/cluster.h"
+
+namespace skiff::sdk {
+
+// Marks a Job that was cancelled through its handle.
+inline constexpr char kCancelledAnnotation[] = "skiff.dev/cancelled";
+
+// Returns the result of a Job that has ended or was deleted. kNotFound: the Job never ended.
+absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectPtr& job);
+
+// Waits until the job is Complete or Failed, both of which are results. kDeadlineExceeded.
+absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
+                                     absl::Duration timeout);
+
+}  // namespace skiff::sdk

@@ -1,0 +1,197 @@
+#include "sdk/sandboxes/pod_sandbox.h"
+
+#include <fcntl.h>
+
+#include "base/status.h"
+#include "http/client.h"
+#include "sdk/sandboxes/session_command.h"
+#include "sdk/sandboxes/session_files.h"
+#include "sdk/sandboxes/tree_copy.h"
+
+namespace skiff::sdk {
+namespace {
+
+// Shared with the commands, which may outlive the Sandbox.
+struct SandboxIdentity {
+  std::string name;
+  std::string uid;
+  std::shared_ptr<SandboxLink> link;
+
+  // Returns why the sandbox has ended, or else `failure`. A session ends before the kubelet has
+  // reported the cause, and so the pod is read again for two seconds.
+  absl::Status Diagnose(absl::Status failure) const {
+    if (absl::IsPermissionDenied(failure) || absl::IsResourceExhausted(failure)) return failure;
+    const http::Cancellation sleeper;
+    for (absl::Duration pause = absl::Milliseconds(4);; pause *= 2) {
+      const absl::StatusOr<corev1::Pod> pod = link->GetPod();
+      if (pod.ok() ? pod->metadata().uid() != uid : absl::IsNotFound(pod.status())) {
+        return SandboxEnded(absl::StrCat("sandbox ", name, " has ended: its pod was deleted"));
+      }
+      if (!pod.ok()) break;
+      if (absl::Status state = StateOfSandbox(*pod); absl::IsAborted(state)) return state;
+      if (pause > absl::Milliseconds(1024)) break;
+      sleeper.Sleep(pause);
+    }
+    return absl::UnavailableError(absl::StrCat("sandbox ", name, ": ", failure.message()));
+  }
+
+  absl::Status Explain(absl::Status status) const {
+    if (IsSessionBroken(status)) return Diagnose(std::move(status));
+    return Annotate(std::move(status), "sandbox " + name);
+  }
+};
+
+class PodSandbox final : public Sandbox {
+ public:
+  explicit PodSandbox(SandboxIdentity identity) : identity_(std::move(identity)) {}
+
+  const std::string& name() const override { return identity_.name; }
+
+  absl::StatusOr<CommandResult> Exec(const CommandOptions& options,
+                                     absl::string_view input) override {
+    if (options.background) {
+      return absl::InvalidArgumentError("a background command is started, not executed");
+    }
+    CommandOptions foreground = options;
+    foreground.open_input = !input.empty();
+    SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<SandboxCommand> command, Start(foreground));
+    if (!input.empty()) SKIFF_RETURN_IF_ERROR(command->Write(input));
+    command->CloseInput();
+    return CollectCommand(*command, options.max_output_bytes);
+  }
+
+  absl::StatusOr<std::unique_ptr<SandboxCommand>> Start(const CommandOptions& options) override {
+    const absl::StatusOr<SessionRequest> request = RequestOfCommand(options);
+    if (!request.ok()) return identity_.Explain(request.status());
+    return Follow(*request, options.open_input || options.terminal.has_value());
+  }
+
+  absl::StatusOr<std::vector<BackgroundCommand>> Commands() override {
+    return InSession([](SessionStream stream) { return ListBackgroundCommands(stream); });
+  }
+
+  absl::StatusOr<std::unique_ptr<SandboxCommand>> Attach(int64_t id) override {
+    return Follow(SessionRequest("attach").Add("id", id), /*has_input=*/true);
+  }
+
+  absl::StatusOr<std::string> ReadFile(const std::string& path,
+                                       const FileOptions& options) override {
+    std::string content;
+    const auto append = [&](absl::string_view piece) {
+      content.append(piece.data(), piece.size());
+      return absl::OkStatus();
+    };
+    SKIFF_RETURN_IF_ERROR(StreamFile(path, append, options));
+    return content;
+  }
+
+  absl::Status StreamFile(const std::string& path,
+                          const std::function<absl::Status(absl::string_view)>& take,
+                          const FileOptions& options) override {
+    int64_t budget = options.max_bytes;
+    return WithFiles(options, [&](SessionFiles& files) { return files.Read(path, &budget, take); });
+  }
+
+  absl::Status WriteFile(const std::string& path, absl::string_view data,
+                         const FileOptions& options) override {
+    return WithFiles(options,
+                     [&](SessionFiles& files) { return files.Write(path, options.mode, data); });
+  }
+
+  absl::StatusOr<FileInfo> Stat(const std::string& path, const FileOptions& options) override {
+    return WithFiles(options, [&](SessionFiles& files) { return files.Stat(path); });
+  }
+
+  absl::StatusOr<std::vector<FileInfo>> ListFiles(const std::string& path,
+                                                  const FileOptions& options) override {
+    return WithFiles(options, [&](SessionFiles& files) { return files.List(path); });
+  }
+
+  absl::Status MakeDirectory(const std::string& path, const FileOptions& options) override {
+    return WithFiles(options,
+                     [&](SessionFiles& files) { return files.MakeDirectory(path, options.mode); });
+  }
+
+  absl::Status Remove(const std::string& path, const FileOptions& options) override {
+    return WithFiles(options, [&](SessionFiles& files) { return files.Remove(path); });
+  }
+
+  absl::StatusOr<std::vector<std::string>> CopyIn(const std::string& local_path,
+                                                  const std::string& path,
+                                                  const FileOptions& options) override {
+    return WithFiles(options,
+                     [&](SessionFiles& files) { return CopyTreeIn(files, local_path, path); });
+  }
+
+  absl::StatusOr<std::vector<std::string>> CopyOut(const std::string& path,
+                                                   const std::string& local_path,
+                                                   const FileOptions& options) override {
+    return WithFiles(options, [&](SessionFiles& files) {
+      return CopyTreeOut(files, path, local_path, options.max_bytes);
+    });
+  }
+
+  absl::StatusOr<int> Connect(uint16_t port) override {
+    if (port == 0) return absl::InvalidArgumentError("the port must be from 1 to 65535");
+    return InSession([port](SessionStream stream) -> absl::StatusOr<int> {
+      SKIFF_RETURN_IF_ERROR(stream.Send(SessionRequest("connect").Add("port", port)));
+      SKIFF_RETURN_IF_ERROR(
+          Annotate(stream.ReceiveOk().status(), absl::StrCat("cannot connect to port ", port)));
+      fcntl(stream.fd(), F_SETSIG, 0);  // It is the caller's now, also in a forked child.
+      return stream.Release().Release();
+    });
+  }
+
+  absl::StatusOr<std::string> Snapshot(const std::string& name) override {
+    // This fails if the sandbox has ended; its name may be another's by now.
+    SKIFF_RETURN_IF_ERROR(Stat("/", {}).status());
+    return identity_.link->SaveImage(name);
+  }
+
+  absl::Status Terminate() override { return identity_.link->DeletePod(); }
+
+ private:
+  static absl::Status StatusIn(const absl::Status& status) { return status; }
+  template <typename T>
+  static absl::Status StatusIn(const absl::StatusOr<T>& result) {
+    return result.status();
+  }
+
+  template <typename Call>
+  std::invoke_result_t<Call, SessionStream> InSession(Call call) {
+    absl::StatusOr<UniqueFd> socket = identity_.link->OpenSession();
+    if (!socket.ok()) return identity_.Diagnose(socket.status());
+    auto result = call(SessionStream(*std::move(socket)));
+    if (!result.ok()) return identity_.Explain(StatusIn(result));
+    return result;
+  }
+
+  template <typename Call, typename Result = std::invoke_result_t<Call, SessionFiles&>>
+  Result WithFiles(const FileOptions& options, Call call) {
+    return InSession([&](SessionStream stream) -> Result {
+      SKIFF_ASSIGN_OR_RETURN(SessionFiles files,
+                             SessionFiles::Open(std::move(stream), options.user));
+      return call(files);
+    });
+  }
+
+  absl::StatusOr<std::unique_ptr<SandboxCommand>> Follow(const SessionRequest& request,
+                                                         bool has_input) {
+    return InSession([&](SessionStream stream) {
+      return OpenCommand(
+          std::move(stream), request, has_input,
+          [identity = identity_](absl::Status why) { return identity.Explain(std::move(why)); });
+    });
+  }
+
+  const SandboxIdentity identity_;
+};
+
+}  // namespace
+
+std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link) {
+  return std::make_unique<PodSandbox>(
+      SandboxIdentity{pod.metadata().name(), pod.metadata().uid(), std::move(link)});
+}
+
+}  // namespace skiff::sdk

@@ -1,0 +1,41 @@
+// Sandbox for one pod, over any way to reach it: in this process, or through a binding's HTTP
+// client. Each call opens a session of its own.
+//
+// Threads: as Sandbox.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/unique_fd.h"
+#include "sdk/objects/objects.h"
+#include "sdk/sandboxes/sandbox_pod.h"
+#include "skiff/sandbox.h"
+
+namespace skiff::sdk {
+
+// The calls block, and any thread may make them.
+class SandboxLink {
+ public:
+  virtual ~SandboxLink() = default;
+  // Returns a stream socket with a new session in the pod.
+  virtual absl::StatusOr<UniqueFd> OpenSession() = 0;
+  // Returns the pod that has the sandbox's name now.
+  virtual absl::StatusOr<corev1::Pod> GetPod() = 0;
+  // As Sandbox::Snapshot and Sandbox::Terminate.
+  virtual absl::StatusOr<std::string> SaveImage(const std::string& name) = 0;
+  virtual absl::Status DeletePod() = 0;
+};
+
+std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link);
+
+// Waits while the sandbox is starting, and returns its pod once it runs.
+absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
+                                            absl::Duration timeout);
+
+// Creates a sandbox's pod through `objects`, and returns what `cluster` finds under its name. A
+// failure deletes the pod.
+absl::StatusOr<std::unique_ptr<Sandbox>> StartSandbox(Cluster* cluster, Objects& objects,
+                                                      const SandboxOptions& options);
+
+}  // namespace skiff::sdk

@@ -1,0 +1,204 @@
+#include "sdk/sandboxes/sandbox_pod.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "api/codec.h"
+#include "api/container_annotations.h"
+#include "api/containers.h"
+#include "api/errors.h"
+#include "api/patch.h"
+#include "api/pod_isolation.h"
+#include "base/sandbox_words.h"
+#include "base/status.h"
+#include "runtime/linux/head/session_protocol.h"
+
+namespace skiff::sdk {
+namespace {
+
+int64_t WholeSeconds(absl::Duration duration) {
+  return absl::ToInt64Seconds(absl::Ceil(duration, absl::Seconds(1)));
+}
+
+absl::Status CheckSandboxOptions(const SandboxOptions& options, bool portable) {
+  if (options.image.empty()) return absl::InvalidArgumentError("the image is empty");
+  if (options.lifetime <= absl::ZeroDuration() || options.start_timeout <= absl::ZeroDuration()) {
+    return absl::InvalidArgumentError("the lifetime and the start timeout must be above 0");
+  }
+  if (options.pids < 0 || options.pids == 1) {
+    return absl::InvalidArgumentError("pids must be at least 2, or 0 for the node's limit");
+  }
+  if (portable && options.strict && (!options.network || options.pids > 0)) {
+    return absl::UnimplementedError(
+        "this cluster is not Skiff, and a pod there can neither switch its network off nor limit "
+        "its PIDs; enforce those by a NetworkPolicy and the kubelet's podPidsLimit, and turn "
+        "`strict` off");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SetSandboxUser(const std::string& user, corev1::SecurityContext* security) {
+  if (user.empty()) return absl::OkStatus();
+  const std::vector<absl::string_view> parts = absl::StrSplit(user, ':');
+  int64_t ids[2] = {};
+  if (parts.size() > 2 || !absl::SimpleAtoi(parts[0], &ids[0]) ||
+      !absl::SimpleAtoi(parts.back(), &ids[1])) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the user \"", user, "\" is not UID or UID:GID; only a command's user may be a name"));
+  }
+  security->set_run_as_user(ids[0]);
+  if (parts.size() == 2) security->set_run_as_group(ids[1]);
+  return absl::OkStatus();
+}
+
+void SetSandboxResources(const SandboxOptions& options, corev1::ResourceRequirements* resources) {
+  const auto set = [&](const char* name, const std::string& given) {
+    (*resources->mutable_limits())[name].set_string(given.empty() ? "1Gi" : given);
+    (*resources->mutable_requests())[name].set_string(given.empty() ? "64Mi" : given);
+  };
+  set("memory", options.memory);
+  set("ephemeral-storage", options.disk);
+  if (!options.cpu.empty()) set("cpu", options.cpu);
+}
+
+// `lifetime` is in seconds, and 0 for none.
+absl::Status SetSandboxContainer(const SandboxOptions& options, bool portable, int64_t lifetime,
+                                 corev1::Container* container) {
+  container->set_name(kSandboxContainer);
+  container->set_image(options.image);
+  container->set_image_pull_policy("IfNotPresent");
+  container->add_command(portable ? "sleep" : kSandboxInitWord);
+  container->add_command(absl::StrCat(portable && lifetime == 0 ? INT32_MAX : lifetime));
+  if (!options.working_dir.empty()) container->set_working_dir(options.working_dir);
+  for (const auto& [name, value] : options.env) {
+    corev1::EnvVar* variable = container->add_env();
+    variable->set_name(name);
+    variable->set_value(absl::StrReplaceAll(value, {{"$", "$$"}}));  // Or $(NAME) is expanded.
+  }
+  SetSandboxResources(options, container->mutable_resources());
+  corev1::SecurityContext* security = container->mutable_security_context();
+  security->set_allow_privilege_escalation(false);
+  security->mutable_seccomp_profile()->set_type("RuntimeDefault");
+  security->mutable_capabilities()->add_drop("NET_RAW");
+  return SetSandboxUser(options.user, security);
+}
+
+absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, bool portable) {
+  SKIFF_RETURN_IF_ERROR(CheckSandboxOptions(options, portable));
+  corev1::Pod pod;
+  metav1::ObjectMeta* meta = pod.mutable_metadata();
+  options.name.empty() ? meta->set_generate_name("sandbox-") : meta->set_name(options.name);
+  meta->mutable_labels()->insert(options.labels.begin(), options.labels.end());
+  (*meta->mutable_labels())[kSandboxLabel] = "true";
+  corev1::PodSpec* spec = pod.mutable_spec();
+  if (!portable) {
+    auto& annotations = *meta->mutable_annotations();
+    if (!options.network) annotations[api::kPodNetworkAnnotation] = api::kNoNetwork;
+    if (options.strict) annotations[api::kStrictAnnotation] = "true";
+    if (options.pids > 0) annotations[api::kPidsLimitAnnotation] = absl::StrCat(options.pids);
+    // The cluster's default may be `process`, which runs in the host's file system.
+    spec->set_runtime_class_name("linux");
+  }
+  spec->set_restart_policy("Never");
+  // With 0, the object would be gone before the processes are.
+  spec->set_termination_grace_period_seconds(1);
+  spec->set_automount_service_account_token(false);
+  spec->set_enable_service_links(false);
+  if (options.user_namespace) spec->set_host_users(false);
+  const absl::Duration longest = absl::Seconds(INT32_MAX);
+  // The kubelet's deadline includes the image pull. It backs up the container's own.
+  if (options.lifetime + options.start_timeout < longest) {
+    spec->set_active_deadline_seconds(WholeSeconds(options.lifetime + options.start_timeout));
+  }
+  SKIFF_RETURN_IF_ERROR(SetSandboxContainer(
+      options, portable, options.lifetime < longest ? WholeSeconds(options.lifetime) : 0,
+      spec->add_containers()));
+  std::string json;
+  api::EncodeJson(pod, {.kind = "Pod", .api_version = "v1"}, &json);
+  if (options.pod_patch.empty()) return json;
+  return api::StrategicMergePatch(json, options.pod_patch, corev1::Pod::descriptor());
+}
+
+std::string WhyContainerEnded(const corev1::Pod& pod,
+                              const corev1::ContainerStateTerminated& ended) {
+  if (ended.reason() == "OOMKilled") return "it ran out of memory";
+  if (ended.reason() == "StartError") return "it could not start: " + ended.message();
+  const auto& command = pod.spec().containers(0).command();
+  const int expired = !command.empty() && command[0] == "sleep" ? 0 : kLifetimeExitCode;
+  if (command.size() == 2 && ended.exit_code() == expired) {
+    return absl::StrCat("its lifetime of ", command[1], " seconds is over");
+  }
+  // The termination message is left out, because the sandbox's own code can write it.
+  return absl::StrCat("its container was stopped (", ended.reason(), ", exit code ",
+                      ended.exit_code(), ")");
+}
+
+std::string WhatSandboxAwaits(const corev1::Pod& pod, const corev1::ContainerStatus* container) {
+  for (const corev1::PodCondition& condition : pod.status().conditions()) {
+    if (condition.type() != "PodScheduled" || condition.status() != "False") continue;
+    return absl::StrCat(condition.reason(), ": ", condition.message());
+  }
+  if (container == nullptr) return "no node has started it";
+  const auto& waiting = container->state().waiting();
+  return absl::StrCat(waiting.reason(), waiting.message().empty() ? "" : ": ", waiting.message());
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ManifestOfSandbox(const SandboxOptions& options, bool portable) {
+  auto manifest = BuildSandboxManifest(options, portable);
+  return manifest.ok() ? manifest : Annotate(manifest.status(), "cannot create a sandbox");
+}
+
+absl::Status SandboxEnded(const std::string& message) {
+  metav1::Status status;
+  status.set_status("Failure");
+  status.set_reason("SandboxEnded");
+  status.set_code(409);
+  const absl::Status packed = api::FromMetaStatus(status);
+  absl::Status out = absl::AbortedError(message);  // By its HTTP code it would be kAlreadyExists.
+  packed.ForEachPayload(
+      [&](absl::string_view url, const absl::Cord& payload) { out.SetPayload(url, payload); });
+  return out;
+}
+
+absl::Status StateOfSandbox(const corev1::Pod& pod) {
+  const std::string& name = pod.metadata().name();
+  if (!pod.metadata().labels().contains(kSandboxLabel) || pod.spec().containers().empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("pod ", name, " is not a sandbox"));
+  }
+  const auto ended = [&](const std::string& why) {
+    return SandboxEnded(absl::StrCat("sandbox ", name, " has ended: ", why));
+  };
+  if (pod.metadata().has_deletion_timestamp()) return ended("its pod was deleted");
+  const corev1::PodStatus& status = pod.status();
+  const bool is_over = status.phase() == "Failed" || status.phase() == "Succeeded";
+  if (is_over && !status.reason().empty()) return ended(status.reason() + ": " + status.message());
+  const corev1::ContainerStatus* container = api::FindContainerStatus(pod, kSandboxContainer);
+  if (container != nullptr && container->state().has_terminated()) {
+    return ended(WhyContainerEnded(pod, container->state().terminated()));
+  }
+  if (is_over) return ended("its pod has the phase " + status.phase());
+  if (container != nullptr && container->restart_count() > 0) {
+    return ended("its container was restarted, and has lost its files");
+  }
+  if (container != nullptr && container->state().has_running()) return absl::OkStatus();
+  const std::string reason = container == nullptr ? "" : container->state().waiting().reason();
+  const std::string text =
+      absl::StrCat("sandbox ", name, " has not started: ", WhatSandboxAwaits(pod, container));
+  // The node tries again, and the server that has the image may be restarting.
+  if (absl::StrContains(text, "cannot copy the image from the server")) {
+    return absl::UnavailableError(text);
+  }
+  for (const char* final : {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"}) {
+    if (reason == final) return absl::NotFoundError(text);
+  }
+  for (const char* final : {"InvalidImageName", "CreateContainerConfigError"}) {
+    if (reason == final) return absl::InvalidArgumentError(text);
+  }
+  return absl::UnavailableError(text);
+}
+
+}  // namespace skiff::sdk

@@ -1,0 +1,38 @@
+// Creates the pod of a sandbox, and waits for it.
+#include "absl/strings/str_cat.h"
+#include "api/codec.h"
+#include "base/status.h"
+#include "sdk/sandboxes/pod_sandbox.h"
+
+namespace skiff::sdk {
+
+absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
+                                            absl::Duration timeout) {
+  const auto has_settled = [](const api::Object& pod) {
+    return !absl::IsUnavailable(StateOfSandbox(pod.As<corev1::Pod>()));
+  };
+  const absl::Status waited = objects.WaitUntil(ref, has_settled, "the start", timeout);
+  if (!absl::IsDeadlineExceeded(waited)) SKIFF_RETURN_IF_ERROR(waited);
+  SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr pod, objects.Get(ref));
+  const absl::Status state = StateOfSandbox(pod->As<corev1::Pod>());
+  if (absl::IsUnavailable(state)) {
+    return absl::DeadlineExceededError(absl::StrCat("timed out: ", state.message()));
+  }
+  SKIFF_RETURN_IF_ERROR(state);
+  return pod;
+}
+
+absl::StatusOr<std::unique_ptr<Sandbox>> StartSandbox(Cluster* cluster, Objects& objects,
+                                                      const SandboxOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
+                         ManifestOfSandbox(options, /*portable=*/false));
+  SKIFF_ASSIGN_OR_RETURN(const std::string stored, objects.Create(manifest, options.name_space));
+  corev1::Pod created;
+  SKIFF_RETURN_IF_ERROR(api::DecodeJson(stored, &created));
+  const ObjectRef ref{"pods", created.metadata().namespace_(), created.metadata().name()};
+  auto sandbox = cluster->FindSandbox(ref.name, ref.name_space, options.start_timeout);
+  if (!sandbox.ok()) objects.Delete(ref, 0).IgnoreError();
+  return sandbox;
+}
+
+}  // namespace skiff::sdk

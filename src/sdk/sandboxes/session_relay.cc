@@ -1,0 +1,129 @@
+#include "sdk/sandboxes/session_relay.h"
+
+#include <fcntl.h>
+
+#include <cerrno>
+#include <set>
+
+#include "base/sandbox_words.h"
+#include "base/status.h"
+#include "base/uv_executor.h"
+#include "loops/await.h"
+#include "runtime/linux/descriptor_stream.h"
+#include "sdk/sandboxes/session_stream.h"
+
+namespace skiff::sdk {
+
+// The two streams of a session, on the loop. The loop's set owns it, and its sinks only refer to
+// it.
+struct SessionRelay::Relayed {
+  enum Side { kNode, kSocket };
+  std::unique_ptr<ProcessStream> streams[2];
+  bool node_ended = false;
+};
+
+struct SessionRelay::RelayLoop {
+  using Session = std::shared_ptr<Relayed>;
+
+  ProcessSink SinkOf(const Session& session, Relayed::Side side) {
+    const auto with = [weak = std::weak_ptr(session), side](auto body) {
+      return [weak, side, body](auto... arguments) {
+        const Session self = weak.lock();
+        if (self == nullptr || self->streams[1 - side] == nullptr) return;
+        body(self, *self->streams[side], *self->streams[1 - side], std::move(arguments)...);
+      };
+    };
+    ProcessSink sink;
+    sink.on_output = with([](auto&, ProcessStream& own, ProcessStream& other, Output, auto data) {
+      if (!other.Write(std::move(data))) own.PauseOutput(true);
+    });
+    sink.on_drained = with([](auto&, auto&, ProcessStream& other) { other.PauseOutput(false); });
+    sink.on_output_end = with([](auto&, auto&, ProcessStream& other) { other.CloseInput(); });
+    // The socket's stream ends last, once the client has got everything and has closed its end.
+    sink.on_end = [this, weak = std::weak_ptr(session), side](const absl::StatusOr<int>&) {
+      const Session self = weak.lock();
+      if (self == nullptr) return;
+      if (side == Relayed::kSocket) return Drop(self);
+      self->node_ended = true;
+      if (self->streams[Relayed::kSocket] == nullptr) return;
+      self->streams[Relayed::kSocket]->CloseInput();
+      self->streams[Relayed::kSocket]->PauseOutput(false);
+    };
+    return sink;
+  }
+
+  // A stream is not destroyed from within its own sink.
+  void Drop(Session session) {
+    sessions.erase(session);
+    executor.Post([session = std::move(session)] {});
+  }
+
+  absl::Status Relay(const Session& session, UniqueFd socket) {
+    runtime::StreamEnds ends;
+    ends.input.Reset(fcntl(socket.get(), F_DUPFD_CLOEXEC, 0));
+    if (!ends.input.valid()) return ErrnoStatus(errno, "relay a session");
+    ends.output = std::move(socket);
+    sessions.insert(session);
+    descriptors->Open(std::move(ends), &executor, SinkOf(session, Relayed::kSocket),
+                      [this, session](absl::StatusOr<std::unique_ptr<ProcessStream>> stream) {
+                        if (!stream.ok()) return Drop(session);
+                        session->streams[Relayed::kSocket] = *std::move(stream);
+                        if (session->node_ended) session->streams[Relayed::kSocket]->CloseInput();
+                      });
+    return absl::OkStatus();
+  }
+
+  UvExecutor executor{"skiff-sessions"};
+  std::unique_ptr<runtime::DescriptorStreams> descriptors =
+      std::make_unique<runtime::DescriptorStreams>(&executor);
+  std::set<Session> sessions;
+};
+
+SessionRelay::SessionRelay() = default;
+
+SessionRelay::~SessionRelay() { Stop(); }
+
+absl::StatusOr<UniqueFd> SessionRelay::Open(client::NodeApi* node, const corev1::Pod& pod,
+                                            const std::string& container) {
+  RelayLoop* loop = nullptr;
+  {
+    const MutexLock lock(&mutex_);
+    if (loop_ == nullptr) loop_ = std::make_unique<RelayLoop>();
+    loop = loop_.get();
+  }
+  UniqueFd ours;
+  const auto theirs = std::make_shared<UniqueFd>();
+  SKIFF_RETURN_IF_ERROR(MakeSessionSockets(&ours, theirs.get()));
+  ProcessRequest request;
+  request.command = {kSandboxSessionWord, pod.metadata().uid()};
+  request.stdin = true;
+  request.stderr = false;
+  request.session_socket = theirs;
+  const auto opened = Await<bool>(nullptr, [&](client::Callback<bool> done) {
+    auto session = std::make_shared<Relayed>();
+    ProcessSink sink = loop->SinkOf(session, Relayed::kNode);
+    node->OpenProcess(pod.metadata().namespace_(), pod.metadata().name(), container,
+                      std::move(request), &loop->executor, std::move(sink),
+                      [loop, theirs, session = std::move(session), done = std::move(done)](
+                          absl::StatusOr<std::unique_ptr<ProcessStream>> stream) mutable {
+                        absl::Status status = stream.status();
+                        if (status.ok() && theirs->valid()) {
+                          session->streams[Relayed::kNode] = *std::move(stream);
+                          status = loop->Relay(session, std::move(*theirs));
+                        }
+                        std::move(done)(status.ok() ? absl::StatusOr<bool>(true) : status);
+                      });
+  });
+  SKIFF_RETURN_IF_ERROR(opened.status());
+  return ours;
+}
+
+void SessionRelay::Stop() {
+  const MutexLock lock(&mutex_);
+  if (loop_ == nullptr || loop_->descriptors == nullptr) return;
+  loop_->descriptors.reset();
+  loop_->executor.Post([loop = loop_.get()] { loop->sessions.clear(); });
+  loop_->executor.Stop();  // It stays, because the nodes may still post to it.
+}
+
+}  // namespace skiff::sdk

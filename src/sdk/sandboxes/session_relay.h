@@ -1,0 +1,39 @@
+// Opens sandbox sessions on the nodes of a cluster. A node in this process serves the returned
+// socket directly. For a node elsewhere, a loop moves the bytes between the socket and the node's
+// stream.
+//
+// Threads: any but the loops'.
+#pragma once
+
+#include <memory>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "api/types.h"
+#include "base/mutex.h"
+#include "base/unique_fd.h"
+#include "client/node_api.h"
+#include "k8s.io/api/core/v1/generated.pb.h"
+
+namespace skiff::sdk {
+
+class SessionRelay {
+ public:
+  SessionRelay();
+  ~SessionRelay();
+
+  // Blocks until the session is open.
+  absl::StatusOr<UniqueFd> Open(client::NodeApi* node, const corev1::Pod& pod,
+                                const std::string& container);
+  // Ends the relayed sessions and joins the loop. No call of Open may be under way or follow.
+  void Stop();
+
+ private:
+  struct RelayLoop;
+  struct Relayed;
+
+  Mutex mutex_;
+  std::unique_ptr<RelayLoop> loop_ ABSL_GUARDED_BY(mutex_);  // Null until the first session.
+};
+
+}  // namespace skiff::sdk

@@ -1,0 +1,205 @@
+#include "sdk/sandboxes/tree_copy.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "base/host_call.h"
+#include "base/rng.h"
+#include "base/status.h"
+
+namespace skiff::sdk {
+namespace {
+
+constexpr int kMaxCopyDepth = 128;
+constexpr int64_t kBytesPerCopiedEntry = 4096;
+
+absl::Status LocalFileError(int error_number, absl::string_view verb, const std::string& path) {
+  return SandboxErrno(error_number, absl::StrCat("cannot ", verb, " the local file \"", path,
+                                                 "\": ", strerrordesc_np(error_number)));
+}
+
+std::string JoinCopyPath(const std::string& directory, const std::string& name) {
+  return absl::StrCat(directory, absl::EndsWith(directory, "/") ? "" : "/", name);
+}
+
+// A directory stays writable for its owner, or its files could not be created.
+uint32_t CopiedMode(uint32_t mode) { return (mode & 0777) | (S_ISDIR(mode) ? 0700 : 0); }
+
+absl::Status CopyEntryIn(SessionFiles& files, const std::string& local, const std::string& path,
+                         bool is_top, std::vector<std::string>* skipped) {
+  struct stat info {};
+  if ((is_top ? stat(local.c_str(), &info) : lstat(local.c_str(), &info)) != 0) {
+    return LocalFileError(errno, "read", local);
+  }
+  std::error_code error;
+  if (S_ISDIR(info.st_mode)) {
+    SKIFF_RETURN_IF_ERROR(files.MakeDirectory(path, CopiedMode(info.st_mode)));
+    for (std::filesystem::directory_iterator entry(local, error), end; !error && entry != end;
+         entry.increment(error)) {
+      SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, entry->path(),
+                                        JoinCopyPath(path, entry->path().filename()),
+                                        /*is_top=*/false, skipped));
+    }
+  } else if (S_ISLNK(info.st_mode)) {
+    const std::string target = std::filesystem::read_symlink(local, error);
+    if (!error) return files.MakeLink(path, target);
+  } else if (S_ISREG(info.st_mode) || is_top) {
+    const UniqueFd file(open(local.c_str(), O_RDONLY | O_CLOEXEC | (is_top ? 0 : O_NOFOLLOW)));
+    if (!file.valid()) return LocalFileError(errno, "read", local);
+    return files.WriteFrom(path, CopiedMode(info.st_mode), file.get());
+  } else {
+    skipped->push_back(local);
+  }
+  return error ? LocalFileError(error.value(), "read", local) : absl::OkStatus();
+}
+
+// Whether a link in a directory `depth` levels below the top leads to something below the top. A
+// ".." after a name is refused, because that name may be a link itself.
+bool LinkStaysInside(const std::string& target, int depth) {
+  bool has_descended = false;
+  for (const absl::string_view part : absl::StrSplit(target, '/', absl::SkipEmpty())) {
+    if (part == ".." && (has_descended || --depth < 0)) return false;
+    has_descended = has_descended || (part != ".." && part != ".");
+  }
+  return !target.empty() && target[0] != '/';
+}
+
+// Below the top, every local path is opened from its directory's descriptor, without following
+// links.
+class OutwardCopy {
+ public:
+  // Where an entry goes.
+  struct Destination {
+    int directory;
+    std::string name;
+    std::string shown;  // For errors.
+  };
+
+  OutwardCopy(SessionFiles* files, int64_t max_bytes) : files_(files), budget_(max_bytes) {}
+
+  std::vector<std::string> TakeSkipped() { return std::move(skipped_); }
+
+  absl::Status Fill(const std::string& path, int fd, const std::string& shown) {
+    return files_->Read(path, &budget_, [&](absl::string_view data) {
+      while (!data.empty()) {
+        const WithoutWriteSignals guard;
+        const ssize_t n = TEMP_FAILURE_RETRY(write(fd, data.data(), data.size()));
+        if (n < 0) return LocalFileError(errno, "write", shown);
+        data.remove_prefix(static_cast<size_t>(n));
+      }
+      return absl::OkStatus();
+    });
+  }
+
+  absl::Status CopyFile(const std::string& path, uint32_t mode, const Destination& to) {
+    const std::string temporary = absl::StrCat(".skiff-copy-", absl::Hex(names_.Next()));
+    UniqueFd file(openat(to.directory, temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                         CopiedMode(mode)));
+    if (!file.valid()) return LocalFileError(errno, "create", to.shown);
+    absl::Status status = Fill(path, file.get(), to.shown);
+    if (status.ok() &&
+        (close(file.Release()) != 0 ||
+         renameat(to.directory, temporary.c_str(), to.directory, to.name.c_str()) != 0)) {
+      status = LocalFileError(errno, "write", to.shown);
+    }
+    if (!status.ok()) unlinkat(to.directory, temporary.c_str(), 0);
+    return status;
+  }
+
+  absl::Status CopyDirectory(const std::string& path, uint32_t mode, const Destination& to,
+                             int depth) {
+    if (depth > kMaxCopyDepth) {
+      return SandboxErrno(ELOOP, absl::StrCat("cannot copy \"", path, "\": it is more than ",
+                                              kMaxCopyDepth, " directories deep"));
+    }
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<FileInfo> entries, files_->List(path));
+    if (mkdirat(to.directory, to.name.c_str(), CopiedMode(mode)) != 0 && errno != EEXIST) {
+      return LocalFileError(errno, "create", to.shown);
+    }
+    const UniqueFd directory(
+        openat(to.directory, to.name.c_str(),
+               O_PATH | O_DIRECTORY | O_CLOEXEC | (depth > 0 ? O_NOFOLLOW : 0)));
+    if (!directory.valid()) return LocalFileError(errno, "open", to.shown);
+    for (const FileInfo& entry : entries) {
+      SKIFF_RETURN_IF_ERROR(
+          CopyEntry(JoinCopyPath(path, entry.name), entry,
+                    {directory.get(), entry.name, JoinCopyPath(to.shown, entry.name)}, depth));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status CopyEntry(const std::string& path, const FileInfo& entry, const Destination& to,
+                         int depth) {
+    const std::string& name = entry.name;
+    if (name.empty() || name == "." || name == ".." || absl::StrContains(name, '/')) {
+      return SessionBroken("malformed file name");
+    }
+    if ((budget_ -= kBytesPerCopiedEntry) < 0) {
+      return SandboxErrno(EFBIG, "cannot copy \"" + path + "\": the copy exceeds the size limit");
+    }
+    if (S_ISREG(entry.mode)) return CopyFile(path, entry.mode, to);
+    if (S_ISDIR(entry.mode)) return CopyDirectory(path, entry.mode, to, depth + 1);
+    if (!S_ISLNK(entry.mode) || !LinkStaysInside(entry.link_target, depth)) {
+      skipped_.push_back(path);
+    } else if ((unlinkat(to.directory, name.c_str(), 0) != 0 && errno != ENOENT) ||
+               symlinkat(entry.link_target.c_str(), to.directory, name.c_str()) != 0) {
+      return LocalFileError(errno, "create", to.shown);
+    }
+    return absl::OkStatus();
+  }
+
+  SessionFiles* const files_;
+  int64_t budget_;
+  Rng names_ = Rng::FromSystem();
+  std::vector<std::string> skipped_;
+};
+
+absl::Status CopyTopFile(OutwardCopy& copy, const std::string& path, uint32_t mode,
+                         const std::string& local) {
+  struct stat info {};
+  if (stat(local.c_str(), &info) == 0 && !S_ISREG(info.st_mode)) {
+    // A device or a pipe, such as /dev/stdout, must not be replaced.
+    const UniqueFd file(open(local.c_str(), O_WRONLY | O_CLOEXEC));
+    return file.valid() ? copy.Fill(path, file.get(), local)
+                        : LocalFileError(errno, "write", local);
+  }
+  const std::filesystem::path full = std::filesystem::path(".") / local;
+  const UniqueFd parent(open(full.parent_path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (!parent.valid()) return LocalFileError(errno, "create", local);
+  return copy.CopyFile(path, mode, {parent.get(), full.filename(), local});
+}
+
+absl::Status CheckLocalPath(const std::string& local) {
+  if (!local.empty() && !absl::StrContains(local, '\0')) return absl::OkStatus();
+  return absl::InvalidArgumentError("the local path is empty or has a zero byte");
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> CopyTreeIn(SessionFiles& files, const std::string& local,
+                                                    const std::string& path) {
+  SKIFF_RETURN_IF_ERROR(CheckLocalPath(local));
+  std::vector<std::string> skipped;
+  SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, local, path, /*is_top=*/true, &skipped));
+  return skipped;
+}
+
+absl::StatusOr<std::vector<std::string>> CopyTreeOut(SessionFiles& files, const std::string& path,
+                                                     const std::string& local, int64_t max_bytes) {
+  SKIFF_RETURN_IF_ERROR(CheckLocalPath(local));
+  SKIFF_ASSIGN_OR_RETURN(const FileInfo top, files.Stat(path));
+  OutwardCopy copy(&files, max_bytes);
+  SKIFF_RETURN_IF_ERROR(S_ISDIR(top.mode)
+                            ? copy.CopyDirectory(path, top.mode, {AT_FDCWD, local, local}, 0)
+                            : CopyTopFile(copy, path, top.mode, local));
+  return copy.TakeSkipped();
+}
+
+}  // namespace skiff::sdk

@@ -1,0 +1,78 @@
+// Waits, watches and logs, for every transport.
+#include "base/notification.h"
+#include "base/status.h"
+#include "sdk/jobs/job_result.h"
+#include "sdk/objects/subscription.h"
+#include "sdk/pods/log_stream.h"
+#include "sdk/workload_calls.h"
+
+namespace skiff::sdk {
+
+absl::Status WorkloadCalls::Wait(const ObjectRef& object, const std::string& condition,
+                                 absl::Duration timeout) {
+  return With([&](const OpenParts& parts) {
+    return Told(Explained(parts.objects.Wait(object, condition, timeout), object, timeout));
+  });
+}
+
+absl::StatusOr<std::unique_ptr<Subscription>> WorkloadCalls::Watch(
+    const ListQuery& query, std::function<void(WatchEvent)> on_event,
+    std::function<void(absl::Status)> on_end) {
+  return With([&](const OpenParts& parts) -> absl::StatusOr<std::unique_ptr<Subscription>> {
+    if (on_event == nullptr) return absl::InvalidArgumentError("on_event: want a function");
+    SKIFF_ASSIGN_OR_RETURN(const api::ResourceInfo* resource, parts.objects.Resolve(query.kind));
+    SKIFF_RETURN_IF_ERROR(CheckSelectors(query, *resource));
+    client::ListOptions options;
+    if (resource->namespaced) options.name_space = query.name_space;
+    options.label_selector = query.label_selector;
+    options.field_selector = query.field_selector;
+    return parts.streams.Open(std::move(on_end), [&](OpenStreams::OnEnd end) {
+      return absl::StatusOr<std::unique_ptr<Subscription>>(
+          Subscribe(parts.api, parts.loop, *resource, std::move(options), std::move(on_event),
+                    std::move(end)));
+    });
+  });
+}
+
+absl::StatusOr<std::unique_ptr<Subscription>> WorkloadCalls::FollowLogs(
+    const LogQuery& query, std::function<void(std::string)> on_data,
+    std::function<void(absl::Status)> on_end) {
+  return With([&](const OpenParts& parts) {
+    return parts.streams.Open(std::move(on_end), [&](OpenStreams::OnEnd end) {
+      return StartLogs(parts.objects, parts.nodes, parts.loop, query, std::move(on_data),
+                       std::move(end));
+    });
+  });
+}
+
+absl::StatusOr<std::string> WorkloadCalls::Logs(const LogQuery& query) {
+  LogQuery once = query;
+  once.follow = false;
+  struct State {
+    Notification ended;
+    std::string data;
+    absl::Status status;
+  } state;
+  return With([&](const OpenParts& parts) -> absl::StatusOr<std::string> {
+    SKIFF_ASSIGN_OR_RETURN(const auto stream, StartLogs(
+                                                  parts.objects, parts.nodes, parts.loop, once,
+                                                  [&](std::string data) { state.data += data; },
+                                                  [&](absl::Status status) {
+                                                    state.status = std::move(status);
+                                                    state.ended.Notify();
+                                                  }));
+    state.ended.WaitForNotification();
+    SKIFF_RETURN_IF_ERROR(state.status);
+    return std::move(state.data);
+  });
+}
+
+absl::StatusOr<JobResult> WorkloadCalls::WaitJob(const ObjectRef& job, absl::Duration timeout) {
+  return With([&](const OpenParts& parts) -> absl::StatusOr<JobResult> {
+    auto result = WaitForJob(parts.objects, job, timeout);
+    if (!result.ok()) return Told(Explained(result.status(), job, timeout));
+    return result;
+  });
+}
+
+}  // namespace skiff::sdk
