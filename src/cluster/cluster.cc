@@ -132,16 +132,16 @@ bool LocalCluster::InCallback() const {
          extensions::CustomController::Calling(objects_.get());
 }
 
-absl::StatusOr<std::unique_ptr<Cluster>> OpenWithOverrides(ClusterOptions options,
-                                                           server::ApiOverrides overrides) {
+}  // namespace cluster
+
+absl::StatusOr<std::unique_ptr<Cluster>> server::OpenWithOverrides(ClusterOptions options,
+                                                                   ApiOverrides overrides) {
   // This file is read again while the cluster runs.
   options.authentication_config = AbsolutePathOf(options.authentication_config);
-  auto opened = std::make_unique<LocalCluster>(std::move(options), std::move(overrides));
+  auto opened = std::make_unique<cluster::LocalCluster>(std::move(options), std::move(overrides));
   SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return opened->Start(); }));
   return opened;
 }
-
-}  // namespace cluster
 
 absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Open(ClusterOptions options) {
   return server::OpenWithOverrides(std::move(options), {});
