@@ -32,8 +32,7 @@
 #include "sdk/objects/objects.h"
 #include "sdk/objects/open_streams.h"
 #include "sdk/objects/publish_metric.h"
-#include "sdk/sandboxes/pod_sandbox.h"
-#include "sdk/sandboxes/session_relay.h"
+#include "sdk/sandboxes/cluster_link.h"
 #include "sdk/workload_calls.h"
 #include "server/control_plane/api_listen.h"
 #include "server/control_plane/control_plane.h"
@@ -97,10 +96,16 @@ class LocalCluster final : public ProcessBound,
 
   absl::StatusOr<std::unique_ptr<ObjectClient>> As(const User& user) override;
 
-  absl::StatusOr<std::unique_ptr<Sandbox>> CreateSandbox(const SandboxOptions& options) override;
+  absl::StatusOr<std::unique_ptr<Sandbox>> CreateSandbox(const SandboxOptions& options) override {
+    return Inside([&] { return sdk::StartSandbox(this, *objects_, options); });
+  }
   absl::StatusOr<std::unique_ptr<Sandbox>> FindSandbox(const std::string& name,
                                                        const std::string& name_space,
-                                                       absl::Duration timeout) override;
+                                                       absl::Duration timeout) override {
+    return Inside([&] {
+      return sdk::OpenSandbox(SandboxParts(), {"pods", name_space, name}, timeout);
+    });
+  }
 
   absl::Time Now() const override;
   uint64_t seed() const override { return seed_; }
@@ -153,7 +158,6 @@ class LocalCluster final : public ProcessBound,
 
  private:
   class Acting;
-  class EmbeddedLink;
   friend ObjectCalls;
 
   template <typename Call>
@@ -164,7 +168,10 @@ class LocalCluster final : public ProcessBound,
 
   absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override;
 
-  std::shared_ptr<sdk::SandboxLink> LinkToSandbox(api::ObjectPtr pod);
+  sdk::SandboxHost SandboxParts() {
+    const auto enter = [this](absl::FunctionRef<absl::Status()> call) { return Inside(call); };
+    return {gate_, enter, this, objects_.get(), AllNodes(), &sessions_};
+  }
 
   absl::Status CloseParts(bool stop_pods);
   void EndCalls(const absl::Status& why);

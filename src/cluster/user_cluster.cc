@@ -122,9 +122,10 @@ class LocalCluster::Acting final
       SKIFF_RETURN_IF_ERROR(state.AuthorizeWait(ref, timeout));
       SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr pod,
                              sdk::AwaitSandbox(*state.cluster->objects_, ref, timeout));
-      return sdk::MakePodSandbox(pod->As<corev1::Pod>(),
-                                 std::make_shared<UserLink>(state.shared_from_this(), ref,
-                                                            state.cluster->LinkToSandbox(pod)));
+      return sdk::MakePodSandbox(
+          pod->As<corev1::Pod>(),
+          std::make_shared<UserLink>(state.shared_from_this(), ref,
+                                     sdk::LinkToSandbox(state.cluster->SandboxParts(), pod)));
     });
   }
 
