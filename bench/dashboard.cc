@@ -13,6 +13,8 @@ absl::StatusOr<Result> DashboardLoad(const Options& options) {
   const ScriptRun run(
       "dashboard.py",
       {"unshare", "--net", "env", absl::StrCat("SKIFF_BINARY=", SKIFF_BINARY_DIR, "/skiff"),
+       absl::StrCat("PYTHONPATH=", SKIFF_SOURCE_DIR, "/tests:", SKIFF_SOURCE_DIR,
+                    "/tests/dashboard"),
        "/usr/bin/python3", "-B", absl::StrCat(SKIFF_SOURCE_DIR, "/bench/dashboard.py"),
        absl::StrCat(options.rounds)},
       scratch);

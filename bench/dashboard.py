@@ -1,16 +1,14 @@
 """The dashboard with 5,000 pods, for skiff-bench. Prints one "NAME VALUE" line a figure.
 
-    SKIFF_BINARY=build/skiff unshare --net python3 dashboard.py ROUNDS [PODS]
+    SKIFF_BINARY=build/skiff PYTHONPATH=tests:tests/dashboard \\
+        unshare --net python3 bench/dashboard.py ROUNDS [PODS]
 """
 from __future__ import annotations
 
 import statistics
 import subprocess
 import sys
-from pathlib import Path
 
-TESTS = Path(__file__).resolve().parent.parent / "tests"
-sys.path += [str(TESTS), str(TESTS / "dashboard")]
 from browser import Browser  # type: ignore[import-not-found]
 from demo_cluster import DemoCluster  # type: ignore[import-not-found]
 

@@ -11,7 +11,8 @@ add_custom_target(release COMMAND ${make_dist} --machine aarch64 --require-sourc
 add_dependencies(release dist)
 
 set(dist_tests ${CMAKE_SOURCE_DIR}/tests/dist)
-set(run_dist_test ${CMAKE_COMMAND} -E env SKIFF_BUILD_DIR=${CMAKE_BINARY_DIR} /usr/bin/python3 -B)
+set(run_dist_test ${CMAKE_COMMAND} -E env SKIFF_BUILD_DIR=${CMAKE_BINARY_DIR}
+  PYTHONPATH=${CMAKE_SOURCE_DIR}/tools/dist /usr/bin/python3 -B)
 # Runs tests/host_program on the program and the library of the tarball. It needs no Debian root.
 add_custom_target(dist_host_check
   COMMAND sh ${dist_tests}/host_program.sh
@@ -20,7 +21,7 @@ add_custom_target(dist_host_check
 add_dependencies(dist_host_check dist)
 
 add_custom_target(dist_check
-  COMMAND /usr/bin/python3 -B ${dist_tests}/roots.py ${CMAKE_BINARY_DIR}
+  COMMAND ${run_dist_test} ${dist_tests}/roots.py ${CMAKE_BINARY_DIR}
   COMMAND ${run_dist_test} ${dist_tests}/packages.py -v
   COMMAND ${run_dist_test} ${dist_tests}/other_systems.py -v
   USES_TERMINAL VERBATIM)

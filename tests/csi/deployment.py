@@ -1,7 +1,7 @@
 """Deploys driver.py in pods, and stands in for the external-attacher."""
 
 import contextlib
-import importlib
+import importlib.util
 import json
 import os
 import pathlib
@@ -23,6 +23,15 @@ CSI_DRIVER = {"metadata": {"name": NAME}, "spec": {
     "volumeLifecycleModes": ["Persistent", "Ephemeral"]}}
 
 
+def load_module(path):
+    """Imports a generated file by its path, once in a process."""
+    if path.stem not in sys.modules:
+        spec = importlib.util.spec_from_file_location(path.stem, path)
+        sys.modules[path.stem] = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(sys.modules[path.stem])
+    return sys.modules[path.stem]
+
+
 class Backend:
     """The directory that holds the driver's program and its volumes, and a controller instance of
     the driver, which listens on `socket`."""
@@ -33,8 +42,7 @@ class Backend:
         shutil.copy(HERE / "driver.py", self.data)
         subprocess.run(["protoc", f"-I{HERE}", f"--python_out={self.data}", "driver.proto"],
                        check=True)
-        sys.path.append(str(self.data))
-        self.pb = importlib.import_module("driver_pb2")
+        self.pb = load_module(self.data / "driver_pb2.py")
         process = subprocess.Popen([sys.executable, "-B", self.data / "driver.py", "controller",
                                     self.data, self.socket])
         cleanup(process.wait)

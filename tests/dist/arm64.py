@@ -1,22 +1,19 @@
 """The packages of build/dist/aarch64 under QEMU: simulated pods in user mode, and containers on an
 emulated machine. Run roots.py first.
 
-    SKIFF_BUILD_DIR=BUILD python3 arm64.py [-v] [TEST...]
+    SKIFF_BUILD_DIR=BUILD PYTHONPATH=tools/dist python3 tests/dist/arm64.py [-v] [TEST...]
 """
 import os
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 
+import target
+from host import CACHE, PrivateApt
 from other_systems import audit
 from packages import DIST, PackageTest, package
 from roots import ROOT, run
-
-sys.path.append(str(ROOT / "tools/dist"))
-import target
-from host import CACHE, PrivateApt
 
 PACKAGES = DIST / "aarch64"
 TOOLS = ("busybox-static", "coreutils", "curl", "dash", "findutils", "grep", "libgcc-s1", "mawk",

@@ -1,17 +1,15 @@
 """The packages of build/dist on Debian 11 and 13, and with glibc 2.28. Run roots.py first.
 
-    SKIFF_BUILD_DIR=BUILD python3 other_systems.py [-v] [TEST...]
+    SKIFF_BUILD_DIR=BUILD PYTHONPATH=tools/dist python3 tests/dist/other_systems.py [-v] [TEST...]
 """
 import platform
 import sys
 import unittest
 
+import old_glibc
 import roots
 from packages import DIST, RUNS_A_JOB, PackageTest, package
-from roots import ROOT, run
-
-sys.path.append(str(ROOT / "tools/dist"))
-import old_glibc
+from roots import run
 
 # An embedded cluster needs none of the wheel's dependencies.
 RUNS_THE_WHEEL = """

@@ -1,6 +1,6 @@
 """Each package of build/dist runs a Job in a minimal Debian 12 root. Run roots.py first.
 
-    SKIFF_BUILD_DIR=BUILD python3 packages.py [-v] [TEST...]
+    SKIFF_BUILD_DIR=BUILD PYTHONPATH=tools/dist python3 tests/dist/packages.py [-v] [TEST...]
 """
 import os
 import pathlib

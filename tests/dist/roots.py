@@ -1,7 +1,7 @@
 """Minimal Debian roots for the tests of this folder and tests/stock_host. As a script, it
 downloads what packages.py and other_systems.py need.
 
-    python3 roots.py BUILD
+    PYTHONPATH=tools/dist python3 tests/dist/roots.py BUILD
 """
 import hashlib
 import os
@@ -11,10 +11,9 @@ import shutil
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tools/dist"))
 from host import CACHE, DistError, debian_mirrors, run
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 WHEELS = CACHE / "wheels"
 AUDITWHEEL = CACHE / "auditwheel"
 OTHER_RELEASES = ("bullseye", "trixie")  # Debian 11 and 13.

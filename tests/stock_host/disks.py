@@ -2,14 +2,12 @@
 
 import hashlib
 import pathlib
-import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "dist"))
 import roots
 from roots import CACHE, ROOT, run
 
+HERE = pathlib.Path(__file__).resolve().parent
 # The kernel has its NVMe and ext4 drivers built in, and boots without an initramfs.
 # tiny-initramfs is the cheapest way to satisfy the kernel package's dependency on one.
 SYSTEM = ["linux-image-cloud-amd64", "tiny-initramfs", "systemd", "systemd-sysv", "udev", "kmod",

@@ -6,14 +6,12 @@ import subprocess
 import sys
 import tempfile
 
+import conformance
 import disks
 import guest
 import suite
 from clusters import Cluster, condition
 from guest import GATEWAY_IP, GUEST_IP
-
-sys.path.append(str(disks.ROOT / "tests/conformance"))
-import conformance
 
 SPECS = r"\[sig-node\].*\[Conformance\]"
 # The specs run on this machine, unemulated. Their only link leads to the guest.
