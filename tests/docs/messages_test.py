@@ -1,4 +1,4 @@
-"""Each message in the tables of docs/troubleshooting.md is in the product's source, so that a
+"""Each message in the tables of docs/operators/troubleshooting.md is in the product's source, so that a
 reworded message does not leave the page behind."""
 
 import re
@@ -32,7 +32,7 @@ def product_strings():
 
 def quoted_messages():
     heading = None
-    for number, line in pages.read("docs/troubleshooting.md").prose:
+    for number, line in pages.read("docs/operators/troubleshooting.md").prose:
         if not line.startswith("|"):
             heading = None
         elif heading is None:
@@ -45,6 +45,6 @@ def quoted_messages():
 source = product_strings()
 messages = list(quoted_messages())
 assert messages
-pages.finish([f"docs/troubleshooting.md:{number}: the product has no message with {part!r}"
+pages.finish([f"docs/operators/troubleshooting.md:{number}: the product has no message with {part!r}"
               for number, message in messages if message not in FOREIGN
               for part in PARTS.get(message, message).split("…") if part.strip() not in source])

@@ -20,8 +20,8 @@ LANGUAGES = {"c", "cpp", "python", "sh"}
 # Each of these pages must have a sample that runs in each of its languages, and no fragment.
 GUIDES = {
     "README.md": {"c", "python"},
-    "docs/embedding.md": {"c", "cpp"},
-    "docs/python.md": {"python"},
+    "docs/embedding/README.md": {"c", "cpp"},
+    "docs/python/README.md": {"python"},
     "docs/test-harness.md": {"cpp", "python"},
     "docs/members.md": {"sh"},
 }
