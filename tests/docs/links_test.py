@@ -8,10 +8,14 @@ from pages import ROOT
 
 SOURCE_PATH = re.compile(rf"`((?:{'|'.join(pages.FOLDERS)})/[\w./*+-]*)`")
 CITING = {".c", ".cc", ".h", ".py", ".sh", ".cmake"}
-# Each page on the left must link to every file that matches the pattern.
-INDEXES = (("README.md", "docs/README.md"), ("docs/README.md", "docs/*.md"),
-           ("docs/README.md", "examples/*/README.md"),
-           ("docs/architecture.md", "docs/decisions/*.md"))
+GUIDES = ("embedding", "python", "test-authors", "operators")
+# One of the pages on the left must link to each file that matches the pattern.
+INDEXES = ((["README.md"], "docs/README.md"),
+           (["docs/README.md", "docs/operators/README.md"], "docs/*.md"),
+           (["docs/README.md"], "docs/*/README.md"),
+           (["docs/README.md"], "examples/*/README.md"),
+           (["docs/architecture.md"], "docs/decisions/*.md"),
+           *(([f"docs/{guide}/README.md"], f"docs/{guide}/*.md") for guide in GUIDES))
 
 
 def broken_references(page):
@@ -33,11 +37,11 @@ def broken_references(page):
 
 
 def unlisted_pages():
-    for index, pattern in INDEXES:
-        page = pages.read(index)
-        listed = {page.resolve(target) for _, target in page.links()}
-        for path in sorted(set(ROOT.glob(pattern)) - listed - {ROOT / index}):
-            yield f"{index}: has no link to {path.relative_to(ROOT)}"
+    for indexes, pattern in INDEXES:
+        listed = {page.resolve(target) for page in map(pages.read, indexes)
+                  for _, target in page.links()}
+        for path in sorted(set(ROOT.glob(pattern)) - listed - {ROOT / indexes[0]}):
+            yield f"{indexes[0]}: has no link to {path.relative_to(ROOT)}"
 
 
 def broken_citations():

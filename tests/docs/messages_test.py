@@ -1,4 +1,4 @@
-"""Each message in the tables of docs/operators/troubleshooting.md is in the product's source, so that a
+"""Each message in the troubleshooting tables is in the product's source, so that a
 reworded message does not leave the page behind."""
 
 import re
@@ -6,6 +6,7 @@ import re
 import pages
 from pages import ROOT
 
+PAGE = "docs/operators/troubleshooting.md"
 # These come from libcurl and kubectl.
 FOREIGN = {"self-signed certificate in certificate chain",
            "certificate signed by unknown authority"}
@@ -32,7 +33,7 @@ def product_strings():
 
 def quoted_messages():
     heading = None
-    for number, line in pages.read("docs/operators/troubleshooting.md").prose:
+    for number, line in pages.read(PAGE).prose:
         if not line.startswith("|"):
             heading = None
         elif heading is None:
@@ -45,6 +46,6 @@ def quoted_messages():
 source = product_strings()
 messages = list(quoted_messages())
 assert messages
-pages.finish([f"docs/operators/troubleshooting.md:{number}: the product has no message with {part!r}"
+pages.finish([f"{PAGE}:{number}: the product has no message with {part!r}"
               for number, message in messages if message not in FOREIGN
               for part in PARTS.get(message, message).split("…") if part.strip() not in source])

@@ -22,7 +22,8 @@ GUIDES = {
     "README.md": {"c", "python"},
     "docs/embedding/README.md": {"c", "cpp"},
     "docs/python/README.md": {"python"},
-    "docs/test-harness.md": {"cpp", "python"},
+    "docs/test-authors/README.md": {"cpp", "python", "sh"},
+    "docs/test-harness.md": {"python"},
     "docs/members.md": {"sh"},
 }
 TIMEOUT_SECONDS = 100

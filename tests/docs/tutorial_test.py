@@ -1,4 +1,4 @@
-"""Runs the commands of docs/operators/README.md in one shell, and compares what each block prints.
+"""Runs the commands of the operators' guide in one shell, and compares what each block prints.
 
 The shell has its own network, with no route out, and an empty /usr/local/bin to install into."""
 
@@ -9,6 +9,7 @@ from pathlib import Path
 import pages
 import support
 
+PAGE = "docs/operators/README.md"
 SEPARATOR = "--- end of the step ---\n"
 PROLOGUE = """
 ip link set lo up
@@ -33,14 +34,14 @@ def problems(steps, shell):
     *finished, rest = shell.stdout.split(SEPARATOR)
     for step, output in zip(steps, finished):
         if step.output is not None and not pages.matches(step.output, output):
-            yield f"docs/operators/README.md:{step.line}: printed:\n{output}but shows:\n{step.output}"
+            yield f"{PAGE}:{step.line}: printed:\n{output}but shows:\n{step.output}"
     if len(finished) < len(steps):
-        yield (f"docs/operators/README.md:{steps[len(finished)].line}: exited with {shell.returncode}:\n"
+        yield (f"{PAGE}:{steps[len(finished)].line}: exited with {shell.returncode}:\n"
                f"{rest}{shell.stderr}")
 
 
 support.require("busybox", "curl", "ip", root=True)
-blocks = [block for block in pages.read("docs/operators/README.md").blocks if block.language != "output"]
+blocks = [block for block in pages.read(PAGE).blocks if block.language != "output"]
 assert blocks and all(block.marks == ["step"] for block in blocks)
 with tempfile.TemporaryDirectory(prefix="skiff-tutorial-") as scratch:
     findings = list(problems(blocks, run_steps(blocks, Path(scratch))))

@@ -138,7 +138,7 @@ class Fork(unittest.TestCase):
 
 
 class Gunicorn(unittest.TestCase):
-    """Runs the configuration that docs/python/README.md shows."""
+    """Runs the configuration that docs/python/services.md shows."""
 
     def start(self, port):
         with open(self.directory / "log", "ab") as log:
@@ -166,7 +166,7 @@ class Gunicorn(unittest.TestCase):
         self.addCleanup(subprocess.run,
                         [support.SKIFF, "reset", "--data-dir", self.directory / "state"],
                         stdout=subprocess.DEVNULL, check=True)
-        section = (ROOT / "docs/python/README.md").read_text().split("## gunicorn")[1]
+        section = (ROOT / "docs/python/services.md").read_text().split("## gunicorn")[1]
         (self.directory / "gunicorn.conf.py").write_text(section.split("```")[1][len("python"):])
         (self.directory / "app.py").write_text(APPLICATION)
         master = self.start(8000)
