@@ -164,23 +164,33 @@ SKIFF_API void skiff_options_set_member(skiff_options* options, const char* name
                                         const char* listen, const char* advertise,
                                         const char* token);
 
-/* The network settings, which are fixed when the cluster is created: the ranges (IPv4, IPv6 or
- * both) of pods (IPv4: /8 to /24; default: a free 10.N.0.0/16) and of ClusterIPs (IPv4: /8 to /28;
- * default "10.96.0.0/16"), the node ports (default "30000-32767") and the DNS domain (default
- * "cluster.local"). The string is copied. NULL or "": the value stored in the data directory, or
- * the default. skiff_cluster_open returns INVALID for a malformed value, and CONFLICT for one that
- * differs from the stored value. */
+/* The range of pod addresses: IPv4 (/8 to /24), IPv6 or both. The default is a free 10.N.0.0/16.
+ * This and the next three are network settings, which are fixed when the cluster is created. The
+ * string is copied. NULL or "": the value stored in the data directory, or the default.
+ * skiff_cluster_open returns INVALID for a malformed value, and CONFLICT for one that differs from
+ * the stored value. */
 SKIFF_API void skiff_options_set_cluster_cidr(skiff_options* options, const char* cidr);
+
+/* The range of ClusterIPs: IPv4 (/8 to /28), IPv6 or both. The default is "10.96.0.0/16". NULL and
+ * errors as skiff_options_set_cluster_cidr. */
 SKIFF_API void skiff_options_set_service_cidr(skiff_options* options, const char* cidr);
+
+/* The ports of NodePort Services. The default is "30000-32767". NULL and errors as
+ * skiff_options_set_cluster_cidr. */
 SKIFF_API void skiff_options_set_service_node_port_range(skiff_options* options, const char* range);
+
+/* The DNS domain of Services. The default is "cluster.local". NULL and errors as
+ * skiff_options_set_cluster_cidr. */
 SKIFF_API void skiff_options_set_cluster_domain(skiff_options* options, const char* domain);
 
-/* Options of the built-in add-ons, which are not stored and may change at every start: the
- * comma-separated names of those to switch off ("ingress", "load-balancer", "metrics",
- * "network-policy"), and the addresses of LoadBalancer Services as a CIDR or "FIRST-LAST". The
- * string is copied. NULL or "": none is off; load balancers use the nodes' addresses.
- * skiff_cluster_open returns INVALID for an unknown name or a malformed range. */
+/* The comma-separated names of the built-in add-ons to switch off: "ingress", "load-balancer",
+ * "metrics", "network-policy". The value is not stored, and may change at every start. The string
+ * is copied. NULL or "": none is off. skiff_cluster_open returns INVALID for an unknown name. */
 SKIFF_API void skiff_options_set_disable(skiff_options* options, const char* names);
+
+/* The addresses of LoadBalancer Services, as a CIDR or "FIRST-LAST". The value is not stored, and
+ * may change at every start. The string is copied. NULL or "": load balancers use the nodes'
+ * addresses. skiff_cluster_open returns INVALID for a malformed range. */
 SKIFF_API void skiff_options_set_load_balancer_pool(skiff_options* options, const char* range);
 
 /* Nonzero gives each Ingress host to the first namespace that uses it, and rejects it in all
@@ -286,7 +296,8 @@ SKIFF_API skiff_code skiff_cluster_close(skiff_cluster** cluster, int stop_pods,
 /* The first step of closing with `stop_pods`, for a caller that bounds or interrupts the wait.
  * Begins to stop the pods of this process, with their preStop hooks and grace periods, and waits
  * for them. TIMEOUT names those that still run; the call may be repeated. No container starts
- * afterwards, and skiff_cluster_close kills the remaining pods at once and removes all. */
+ * afterwards, and skiff_cluster_close kills the remaining pods at once and removes all. Blocks for
+ * at most `timeout_ms`. */
 SKIFF_API skiff_code skiff_cluster_stop_pods(skiff_cluster* cluster, int64_t timeout_ms,
                                              skiff_error** error);
 
@@ -301,7 +312,8 @@ SKIFF_API skiff_code skiff_cluster_as(skiff_cluster* cluster, const char* user, 
 /* As skiff_cluster_as, but `*acting` is also for patches, waits, watches, logs, exec, Jobs, queues,
  * metrics, image builds and sandboxes, each with the rights that its HTTP requests would need. It
  * may read and advance the clock. Faults, members, snapshots and image loads are FORBIDDEN.
- * skiff_cluster_close frees only the handle; call it after its other calls have returned. */
+ * `*acting` is the caller's: skiff_cluster_close frees only the handle; call it after its other
+ * calls have returned. INVALID: `user` is empty. Does not block. */
 SKIFF_API skiff_code skiff_cluster_impersonate(skiff_cluster* cluster, const char* user,
                                                const char* groups, skiff_cluster** acting,
                                                skiff_error** error);
@@ -322,10 +334,13 @@ SKIFF_API skiff_code skiff_check_host(char** json, skiff_error** error);
 
 /* Returns what the nodes of this process cannot provide, as a JSON array of {"feature", "detail",
  * "remedy", "request"}; docs/hosts.md lists the features. "request" names the first object that
- * asked for the feature, and is "" if none has. Does not block; a callback may call it. */
+ * asked for the feature, and is "" if none has. `*json` is the caller's. Does not block; a callback
+ * may call it. */
 SKIFF_API skiff_code skiff_host_limitations(skiff_cluster* cluster, char** json,
                                             skiff_error** error);
-/* Returns how many of those have a request, or 0 for NULL. The number never falls. */
+
+/* Returns how many entries of skiff_host_limitations have a "request", or 0 for NULL. The number
+ * never falls. Does not block. */
 SKIFF_API int skiff_host_limitations_requested(skiff_cluster* cluster);
 
 /* Loads the images of a file or directory (an OCI layout or a `docker save` archive, plain or
@@ -479,7 +494,8 @@ SKIFF_API skiff_code skiff_logs(skiff_cluster* cluster, const char* name_space, 
                                 const char* container, int64_t offset_bytes, char** data,
                                 size_t* size, skiff_error** error);
 
-/* As skiff_logs, for only standard output (`stream` 1) or standard error (2). */
+/* As skiff_logs from offset 0, for only standard output (`stream` 1) or standard error (2). `*data`
+ * is the caller's (skiff_string_free). INVALID also for another `stream`. Blocks on disk. */
 SKIFF_API skiff_code skiff_logs_select(skiff_cluster* cluster, const char* name_space,
                                        const char* pod, const char* container, int stream,
                                        char** data, size_t* size, skiff_error** error);
@@ -519,8 +535,9 @@ SKIFF_API void skiff_log_stream_free(skiff_log_stream** stream);
 
 /* Applies a patch, which is JSON. `type`: "merge" (RFC 7386; also NULL), "strategic" (lists merge
  * by their keys; not for custom resources) or "json" (RFC 6902). `patched` (may be NULL) gets the
- * object as stored. NOT_FOUND: there is none. INVALID: the patch or its result. CONFLICT: it names
- * a resourceVersion that is not the latest. Blocks on disk. */
+ * object as stored, and is the caller's. NOT_FOUND: there is none. INVALID: the type, the patch or
+ * its result. CONFLICT: it names a resourceVersion that is not the latest. FORBIDDEN: admission
+ * rejects the result. Blocks on disk. */
 SKIFF_API skiff_code skiff_patch(skiff_cluster* cluster, const char* kind, const char* name_space,
                                  const char* name, const char* type, const char* patch,
                                  char** patched, skiff_error** error);
@@ -541,15 +558,18 @@ typedef struct skiff_exec_result {
 
 /* Runs a command in a running container, without input, and waits for it; no listener is needed.
  * `pod` is as in skiff_logs. `container` NULL or "": the one that kubectl would choose. `command`
- * ends with NULL. NOT_FOUND: no such pod or container. CONFLICT: it does not run. INVALID: the
- * command cannot start. TIMEOUT: the command got SIGHUP. Blocks for at most `timeout_ms`. */
+ * ends with NULL. A nonzero exit code is a result. The caller frees `result->out` and
+ * `result->err`. NOT_FOUND: no such pod or container. CONFLICT: it does not run. INVALID: the
+ * command is empty or cannot start. UNAVAILABLE: the pod's node cannot be reached. TIMEOUT: the
+ * command got SIGHUP. Blocks for at most `timeout_ms` once the command runs. */
 SKIFF_API skiff_code skiff_exec(skiff_cluster* cluster, const char* name_space, const char* pod,
                                 const char* container, const char* const* command,
                                 int64_t timeout_ms, skiff_exec_result* result, skiff_error** error);
 
-/* As skiff_exec, for event loops: returns once the command runs. Read `*stream` as one of
- * skiff_logs_open. The first byte of each piece says what follows: 1 standard output, 2 standard
- * error, 3 the exit code in decimal, which comes last. Freeing it earlier sends SIGHUP. */
+/* As skiff_exec, for event loops: blocks only until the command runs, and returns the errors of its
+ * start. Read `*stream` with skiff_log_stream_next. The first byte of each piece says what follows:
+ * 1 standard output, 2 standard error, 3 the exit code in decimal, which comes last. `*stream` is
+ * the caller's, until skiff_log_stream_free; freeing it before the exit code sends SIGHUP. */
 SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_space,
                                      const char* pod, const char* container,
                                      const char* const* command, skiff_log_stream** stream,
@@ -561,43 +581,59 @@ SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_sp
  *   {"run":[WORD…]}   {"aptInstall":[PACKAGE…]}   {"pipInstall":[PACKAGE…],"indexUrl":URL}
  *   {"copy":[SOURCE,DESTINATION]}   {"env":{NAME:VALUE}}   {"workdir":DIRECTORY}
  * The first three run as pods in `name_space`, and take "secrets":[NAME…] as variables.
- * `on_progress` (may be NULL) gets text: the steps, pulls, and the output of commands. CONFLICT: a
- * step failed; the message has its command and the end of its output. NOT_FOUND: the base image, a
- * file or the namespace. TIMEOUT: the build was cancelled. Finished steps stay cached. */
+ * `on_progress` (may be NULL) gets text on a thread of the cluster: the steps, pulls, and the
+ * output of commands. `*reference` is the caller's. INVALID: the definition; the message names the
+ * member or step. CONFLICT: a step failed, and the message has its command and the end of its
+ * output; or a file changed during the build. NOT_FOUND: the base image, a file or the namespace.
+ * TIMEOUT: the build was cancelled. Finished steps stay cached. Blocks until the build has ended,
+ * and cancels it after `timeout_ms`. */
 SKIFF_API skiff_code skiff_image_build(skiff_cluster* cluster, const char* name_space,
                                        const char* definition, int64_t timeout_ms,
                                        skiff_data_fn on_progress, void* context, char** reference,
                                        skiff_error** error);
 
-/* As skiff_image_build, for event loops. Read `*stream` as one of skiff_logs_open; a failed build
- * ends it with the error. The first byte of each piece says what follows: 1 progress, 3 the
- * reference, which comes last. Freeing it earlier cancels the build. */
+/* As skiff_image_build, for event loops: returns without waiting for the build. INVALID:
+ * `definition` is not JSON of that form. Every other error ends the stream, where UNAVAILABLE
+ * stands for TIMEOUT. Read `*stream` with skiff_log_stream_next. The first byte of each piece says
+ * what follows: 1 progress, 3 the reference, which comes last. `*stream` is the caller's, until
+ * skiff_log_stream_free; freeing it before the reference cancels the build. */
 SKIFF_API skiff_code skiff_image_build_open(skiff_cluster* cluster, const char* name_space,
                                             const char* definition, skiff_log_stream** stream,
                                             skiff_error** error);
 
-/* For clients of the HTTP API for builds: writes the root file system, or the source of a copy
- * step, at `path` to `fd` in the form that is uploaded. With `fd` -1 it only computes `*digest`.
- * Needs no cluster. Blocks on disk. */
+/* For clients of the HTTP API for builds: writes the root file system (`is_rootfs` not 0), or the
+ * source of a copy step, at `path` to `fd` as the tar that is uploaded. `fd` stays open. With `fd`
+ * -1 it only computes the digest. `*digest` gets "sha256:HEX" and is the caller's. NOT_FOUND:
+ * `path` is missing. FORBIDDEN: it cannot be read. A failure may have written part of the tar.
+ * Needs no cluster. Blocks on disk and on `fd`. */
 SKIFF_API skiff_code skiff_image_pack_input(const char* path, int is_rootfs, int fd, char** digest,
                                             skiff_error** error);
 
 /* Saves a container's root file system, without its volumes, as an image that every node can run.
- * `pod` and `container` are as in skiff_exec. `name` NULL or "": the reference is derived from the
- * content. CONFLICT: the container has not started, or its pod has ended and lacks the annotation
- * skiff.dev/keep-files: "true". UNSUPPORTED: it has no image. Blocks until the image is stored. */
+ * The container is not paused. `pod` and `container` are as in skiff_exec. `name` NULL or "": the
+ * reference is derived from the content. `*reference` is the caller's. INVALID: `name` is not a
+ * valid image name. NOT_FOUND: no such pod or container. CONFLICT: the container has not started,
+ * or its pod has ended and lacks the annotation skiff.dev/keep-files: "true". UNSUPPORTED: it has
+ * no image. UNAVAILABLE: its node cannot be reached. Blocks until the image is stored. */
 SKIFF_API skiff_code skiff_image_save_container(skiff_cluster* cluster, const char* name_space,
                                                 const char* pod, const char* container,
                                                 const char* name, char** reference,
                                                 skiff_error** error);
 
-/* Creates a Job that runs one container once. `*name` gets its name, which is its handle in the
- * calls below, in skiff_wait_job, and as "job/NAME" in skiff_logs. `image` NULL or "": the command
- * is a program of the node. `command` ends with NULL; NULL is the image's. `options` (may be NULL)
- * is a JSON object with any of "env" and "annotations" (objects of strings), "cpu" and "memory"
- * (quantities, both request and limit), "timeoutMs" (then the Job is stopped and fails), "name",
- * and the other options of docs/run.md. A simulated container ends at once unless annotations say
- * otherwise. Errors as skiff_create. */
+/* Creates a Job that runs one container once. `*name` gets its name and is the caller's; the name
+ * identifies the Job in the calls below, in skiff_wait_job, and as "job/NAME" in skiff_logs.
+ * `image` NULL or "": the command is a program of the node. `command` ends with NULL; NULL is the
+ * image's. `options` (may be NULL) is a JSON object with any of these keys (docs/run.md):
+ *   strings:            name, workdir, user, gpuResource, queue, queueUser
+ *   quantities:         cpu, memory (both request and limit), disk
+ *   integers:           gpus, pids, retries, priority
+ *   milliseconds:       timeoutMs (then the Job is stopped and fails), runTimeoutMs, ttlMs
+ *   booleans:           network, userNamespace, strict
+ *   arrays of strings:  outputs, secrets, pullSecrets
+ *   objects of strings: env, annotations, labels, volumes
+ * A simulated container ends at once unless annotations say otherwise. INVALID: an option is
+ * unknown or wrong, or there is neither an image nor a command. Other errors as skiff_create.
+ * Blocks until the Job is stored, and does not wait for it to run. */
 SKIFF_API skiff_code skiff_job_run(skiff_cluster* cluster, const char* name_space,
                                    const char* image, const char* const* command,
                                    const char* options, char** name, skiff_error** error);
@@ -610,8 +646,10 @@ typedef struct skiff_input {
 } skiff_input;
 #define SKIFF_MAX_INPUT_BYTES (32 * 1024 * 1024)
 
-/* As skiff_job_run, with inputs, which are stored before it returns. INVALID: together they exceed
- * SKIFF_MAX_INPUT_BYTES. */
+/* As skiff_job_run, with `input_count` inputs, which are copied. INVALID: a path or standard input
+ * appears twice, or together the inputs exceed SKIFF_MAX_INPUT_BYTES. If they cannot be stored, the
+ * Job is deleted. ALREADY_EXISTS: a Job has the name; if the same request was interrupted before,
+ * its upload is completed first. Blocks until the inputs are stored. */
 SKIFF_API skiff_code skiff_job_run_with(skiff_cluster* cluster, const char* name_space,
                                         const char* image, const char* const* command,
                                         const char* options, const skiff_input* inputs,
@@ -627,43 +665,54 @@ typedef enum skiff_output_kind {
 typedef void (*skiff_output_fn)(void* context, skiff_output_kind kind, const char* path,
                                 const char* data, size_t size);
 
-/* Waits as skiff_job_result does, and then calls `on_output` on this thread for both streams and
- * each file of the option "outputs". `result` may be NULL; for a failed Job it has a "cause",
- * and "logError" if the streams are not whole. */
+/* Waits as skiff_job_result does, with its errors, and then calls `on_output` on this thread: for
+ * standard output, for standard error, and for each file of the option "outputs". `result` (may be
+ * NULL) gets the JSON of skiff_job_result, with "logError" if the streams are not whole, and is the
+ * caller's. Blocks for at most `timeout_ms`, and then while it reads the outputs. */
 SKIFF_API skiff_code skiff_job_collect(skiff_cluster* cluster, const char* name_space,
                                        const char* name, int64_t timeout_ms,
                                        skiff_output_fn on_output, void* context, char** result,
                                        skiff_error** error);
 
 /* For bindings that reach a cluster over HTTP: `*requests` gets what skiff_job_run_with would send,
- * one JSON text a line. The first is the Job. If more follow, they are Secrets to create, with
- * ${JOB_NAME} and ${JOB_UID} replaced, and last a merge patch that starts the Job. `target` is
- * "skiff", "simulated" or "kubernetes". UNSUPPORTED: the target lacks an option. */
+ * one JSON text a line, and is the caller's. The first is the Job. If more follow, they are Secrets
+ * to create, with ${JOB_NAME} and ${JOB_UID} replaced, and last a merge patch that starts the Job.
+ * `target` is "skiff", "simulated" or "kubernetes". INVALID: another target, or as
+ * skiff_job_run_with. UNSUPPORTED: the target lacks an option. Needs no cluster, and does not
+ * block. */
 SKIFF_API skiff_code skiff_job_plan(const char* target, const char* image,
                                     const char* const* command, const char* options,
                                     const skiff_input* inputs, size_t input_count, char** requests,
                                     skiff_error** error);
 
-/* For the same bindings: `*json` gets {"cause","message"} for a failed Job, from its JSON, that of
- * its last failed pod (or NULL) and the result's reason. An empty message leaves the Job's own. */
+/* For the same bindings: `*json` gets {"cause","message"} for a failed Job, and is the caller's.
+ * `job` is the Job's JSON, `last_pod` that of its last failed pod or NULL, and `reason` the
+ * result's reason. An empty message leaves the Job's own. INVALID: a text is not such an object.
+ * Needs no cluster, and does not block. */
 SKIFF_API skiff_code skiff_job_explain(const char* job, const char* last_pod, const char* reason,
                                        char** json, skiff_error** error);
 
-/* As skiff_create, for a Job that the caller will wait for. With the runtime "process", containers
- * need no image. On a virtual clock, simulated containers end at once, unless the Job has a
- * run-seconds annotation or an activeDeadlineSeconds. */
+/* As skiff_create, with its errors, for a Job that the caller will wait for. With the runtime
+ * "process", containers need no image. On a virtual clock, simulated containers end at once, unless
+ * the Job has a run-seconds annotation or an activeDeadlineSeconds. `created` (may be NULL) gets
+ * the Job as stored, and is the caller's. Blocks on disk. */
 SKIFF_API skiff_code skiff_job_start(skiff_cluster* cluster, const char* manifest,
                                      const char* name_space, char** created, skiff_error** error);
 
-/* As skiff_wait_job, but advances a virtual clock until the Job has ended, by 30 days at most.
- * `output` (may be NULL) and `size` (may be NULL) get the log of the last container, as from
- * skiff_logs. If that log is not whole, "logError" in `result` says what it lacks. */
+/* As skiff_wait_job, with its errors, but advances a virtual clock until the Job has ended, by 30
+ * days at most. `*result` gets {"succeeded","reason","message","containers"} as there, and for a
+ * failed Job a "cause" (docs/run.md). `output` (may be NULL) and `size` (may be NULL) get the log
+ * of the last container, as from skiff_logs. If that log is not whole, "logError" in `*result` says
+ * what it lacks. Both strings are the caller's. Blocks for at most `timeout_ms`, and then while it
+ * reads the log. */
 SKIFF_API skiff_code skiff_job_result(skiff_cluster* cluster, const char* name_space,
                                       const char* name, int64_t timeout_ms, char** result,
                                       char** output, size_t* size, skiff_error** error);
 
-/* Stops the Job's pods and waits as skiff_job_result does. `result` (may be NULL) has the reason
- * "Cancelled", unless the Job had already ended. After a TIMEOUT the Job still stops. */
+/* Stops the Job's pods and waits as skiff_job_result does; the Job object stays. `result` (may be
+ * NULL) gets the JSON of skiff_job_result and is the caller's. Its reason is "Cancelled", unless
+ * the Job had already ended. NOT_FOUND: no such Job. After a TIMEOUT the Job still stops. Blocks on
+ * disk, and then for at most `timeout_ms`. */
 SKIFF_API skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_space,
                                       const char* name, int64_t timeout_ms, char** result,
                                       skiff_error** error);
@@ -675,34 +724,48 @@ SKIFF_API skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_s
  * errors of files, and of programs that cannot start, have the errno's name as the reason in
  * skiff_error_status_json: NOT_FOUND with "ENOENT", FORBIDDEN with "EACCES", INVALID with "EISDIR".
  * Paths need not be UTF-8. A call that fails may have done part of its work, and is never retried.
- * The handles may be used and freed after the cluster is closed. */
+ * An unknown option, or one of the wrong type, is INVALID. UNAVAILABLE: the connection to the
+ * sandbox broke or stalled for two minutes, and the outcome is unknown. The handles may be used and
+ * freed after the cluster is closed. */
 
 typedef struct skiff_sandbox skiff_sandbox;
 typedef struct skiff_command skiff_command;
 
-/* Creates a sandbox and waits until it runs; a failure leaves no pod. Options: name, env, labels,
+/* Creates a sandbox and waits until it runs; a failure deletes its pod. Options: name, env, labels,
  * workingDir, user, cpu, memory, disk, pids, network, userNamespace, strict, lifetimeMs,
- * startTimeoutMs, podPatch. NOT_FOUND: the image. CONFLICT: the node refused it. TIMEOUT. */
+ * startTimeoutMs, podPatch. `*sandbox` is the caller's, until skiff_sandbox_free. INVALID: an
+ * option or the image's name. NOT_FOUND: the image or the namespace. ALREADY_EXISTS: a pod has the
+ * name. FORBIDDEN: admission rejects the pod. CONFLICT: the node refused it. TIMEOUT: the message
+ * says what it waits for. Blocks for at most startTimeoutMs (5 minutes) once the pod is stored. */
 SKIFF_API skiff_code skiff_sandbox_create(skiff_cluster* cluster, const char* name_space,
                                           const char* image, const char* options,
                                           skiff_sandbox** sandbox, skiff_error** error);
 
-/* Opens a handle to an existing sandbox, and waits for one that is starting. NOT_FOUND. TIMEOUT. */
+/* Opens a handle to an existing sandbox, and waits for one that is starting. `*sandbox` is the
+ * caller's, until skiff_sandbox_free. NOT_FOUND: no such pod, or its image cannot be pulled.
+ * INVALID: the pod is not a sandbox. CONFLICT: it has ended. TIMEOUT: it is still starting. Blocks
+ * for at most `timeout_ms`. */
 SKIFF_API skiff_code skiff_sandbox_find(skiff_cluster* cluster, const char* name_space,
                                         const char* name, int64_t timeout_ms,
                                         skiff_sandbox** sandbox, skiff_error** error);
 
-/* The name of its pod; "" if `sandbox` is NULL. Does not block. */
+/* The name of the sandbox's pod; "" if `sandbox` is NULL. Lives as long as the handle. Does not
+ * block. */
 SKIFF_API const char* skiff_sandbox_name(const skiff_sandbox* sandbox);
 
-/* Kills every process, deletes the pod with its files, and waits for that. OK if it is gone. */
+/* Kills every process and deletes the pod with its files. SKIFF_OK also if the pod is gone. The
+ * handle is still to be freed. Blocks until the pod is gone. TIMEOUT: it is still there after a
+ * minute. */
 SKIFF_API skiff_code skiff_sandbox_terminate(skiff_sandbox* sandbox, skiff_error** error);
 
-/* Saves its files as an image, as skiff_image_save_container does. */
+/* Saves the sandbox's files as an image, as skiff_image_save_container does and with its errors.
+ * Commands keep running. `name` may be NULL. `*reference` is the caller's. Blocks until the image
+ * is stored. */
 SKIFF_API skiff_code skiff_sandbox_snapshot(skiff_sandbox* sandbox, const char* name,
                                             char** reference, skiff_error** error);
 
-/* Frees the handle; the sandbox and its commands go on. */
+/* Frees *sandbox and sets it to NULL; NULL and *NULL are ignored. The sandbox keeps running, and
+ * the handles of its commands stay valid. Does not block. */
 SKIFF_API void skiff_sandbox_free(skiff_sandbox** sandbox);
 
 typedef struct skiff_command_exit {
@@ -722,24 +785,33 @@ typedef struct skiff_command_result {
   size_t err_size;
 } skiff_command_result;
 
-/* Runs a command, which ends with NULL, and waits for it. `input` may be NULL if `input_size` is 0.
- * Options: env, workingDir, user, timeoutMs, terminal ([COLUMNS, ROWS]), maxOutputBytes. A timeout
- * kills the command and all its descendants, and is a result. */
+/* Runs a command, which ends with NULL, with `input` as its standard input. `input` may be NULL if
+ * `input_size` is 0. Options: env, workingDir, user, timeoutMs, terminal ([COLUMNS, ROWS]),
+ * maxOutputBytes (64 MiB of each stream). A nonzero exit code is a result. So is a timeout, which
+ * kills the command and all its descendants. The caller frees `result->out` and `result->err`.
+ * INVALID: the command is empty, or an option is wrong. NOT_FOUND, FORBIDDEN: the program is
+ * missing or not executable. EXHAUSTED: the PID limit. Blocks until the command has ended. */
 SKIFF_API skiff_code skiff_sandbox_exec(skiff_sandbox* sandbox, const char* const* command,
                                         const char* options, const char* input, size_t input_size,
                                         skiff_command_result* result, skiff_error** error);
 
-/* Returns once the command runs. Further options: openInput, background. */
+/* Starts a command as skiff_sandbox_exec does, with its errors. Further options: openInput keeps
+ * standard input open for skiff_command_write; with background, the command outlives its handle and
+ * its last MiB of output is kept. `*started` is the caller's, until skiff_command_free. Blocks
+ * until the command runs. */
 SKIFF_API skiff_code skiff_sandbox_start(skiff_sandbox* sandbox, const char* const* command,
                                          const char* options, skiff_command** started,
                                          skiff_error** error);
 
-/* The background commands: [{"id","command","exit"}]. "exit" is null while one runs, and then
- * {"exitCode","signal","timedOut","oomKilled"}. */
+/* Lists the background commands by ID: those that run, and the last 64 that have ended. `*json`
+ * gets [{"id","command":[WORD…],"exit"}] and is the caller's. "exit" is null while one runs, and
+ * then {"exitCode","signal","timedOut","oomKilled"}. Blocks until the sandbox responds. */
 SKIFF_API skiff_code skiff_sandbox_commands(skiff_sandbox* sandbox, char** json,
                                             skiff_error** error);
 
-/* Opens a handle to a background command, whose events begin with its kept output. NOT_FOUND. */
+/* Opens a handle to a background command, whose events begin with its kept output. `*attached` is
+ * the caller's, until skiff_command_free. NOT_FOUND: skiff_sandbox_commands does not list `id`.
+ * Blocks until the sandbox responds. */
 SKIFF_API skiff_code skiff_sandbox_attach(skiff_sandbox* sandbox, int64_t id,
                                           skiff_command** attached, skiff_error** error);
 
@@ -757,87 +829,117 @@ typedef struct skiff_command_event {
   skiff_command_exit exit;
 } skiff_command_event;
 
-/* The ID of a background command; else 0. Does not block. */
+/* The ID of a background command; 0 for another command, or for NULL. Does not block. */
 SKIFF_API int64_t skiff_command_id(const skiff_command* command);
 
 /* A socket that becomes readable after skiff_command_next has returned TIMEOUT; -1 if `command` is
  * NULL. It belongs to the handle. Does not block. */
 SKIFF_API int skiff_command_fd(const skiff_command* command);
 
-/* Takes the next event; after the last, the exit again. TIMEOUT: none came in time. */
+/* Takes the next event; after the last, the exit again. The caller frees `event->data`. TIMEOUT:
+ * none came in time. After any other error the command's events have ended, and every later call
+ * returns that error. Blocks for at most `timeout_ms`, or two seconds more to find out why a
+ * connection broke. */
 SKIFF_API skiff_code skiff_command_next(skiff_command* command, int64_t timeout_ms,
                                         skiff_command_event* event, skiff_error** error);
 
-/* Queues input without waiting for the command. What exceeds 256 KiB is sent during later calls of
- * skiff_command_next. CONFLICT: the input is closed. */
+/* Copies and queues input. What exceeds 256 KiB is sent during later calls of skiff_command_next.
+ * Input for a command that has exited is dropped. CONFLICT: the input is closed, or the command has
+ * neither openInput nor a terminal. Does not wait for the command to read. */
 SKIFF_API skiff_code skiff_command_write(skiff_command* command, const char* data, size_t size,
                                          skiff_error** error);
 
-/* Ends the input after what is queued. A terminal gets Ctrl-D. */
+/* Ends the input after what is queued. A terminal gets Ctrl-D. It may be repeated, and fails only
+ * for a NULL handle. Does not wait for the command. */
 SKIFF_API skiff_code skiff_command_close_input(skiff_command* command, skiff_error** error);
 
-/* Sets the size of the terminal, if there is one. */
+/* Sets the size of the command's terminal, if it has one. It fails only for a NULL handle. Does not
+ * wait for the command. */
 SKIFF_API skiff_code skiff_command_resize(skiff_command* command, uint16_t columns, uint16_t rows,
                                           skiff_error** error);
 
-/* SIGKILL goes to all descendants, and any other signal to the process group. */
+/* Sends a signal: SIGKILL to all descendants, and any other to the process group. SKIFF_OK also if
+ * the command has ended. INVALID: `number` is not a signal. Does not wait for the delivery. */
 SKIFF_API skiff_code skiff_command_signal(skiff_command* command, int number, skiff_error** error);
 
-/* Kills the command and its descendants, unless it has ended or runs in the background. */
+/* Frees *command and sets it to NULL; NULL and *NULL are ignored. The command and its descendants
+ * are killed, unless it has ended or runs in the background. Does not wait for that. */
 SKIFF_API void skiff_command_free(skiff_command** command);
 
-/* The file functions have the options user, mode and maxBytes. A zero byte follows `*data`.
- * EXHAUSTED: the file is larger than maxBytes. */
+/* Reads a file. `*data` is the caller's (skiff_string_free); it has `*size` bytes, which a zero
+ * byte follows. In all file functions a relative path starts at the sandbox's working directory,
+ * and the options are user, mode (0 to 07777, for what is created) and maxBytes (1 GiB, for what is
+ * read). NOT_FOUND: no such file. INVALID: it is a directory. EXHAUSTED: it is larger than
+ * maxBytes. Blocks until the file is read. */
 SKIFF_API skiff_code skiff_sandbox_read_file(skiff_sandbox* sandbox, const char* path,
                                              const char* options, char** data, size_t* size,
                                              skiff_error** error);
 
-/* Replaces the content in place. Creates the file and its directories if they are missing. */
+/* Replaces a file's content in place, and creates the file and its directories if they are missing.
+ * `data` may be NULL if `size` is 0. FORBIDDEN: the user may not write there. INVALID: the path is
+ * a directory. EXHAUSTED: the disk is full. Blocks until the file is written. */
 SKIFF_API skiff_code skiff_sandbox_write_file(skiff_sandbox* sandbox, const char* path,
                                               const char* data, size_t size, const char* options,
                                               skiff_error** error);
 
-/* {"name","mode","size","modified","uid","gid","linkTarget"}, where "mode" is as st_mode and
- * "modified" in seconds since 1970. Follows symbolic links. */
+/* Describes a file, following symbolic links. `*json` gets {"name","mode","size","modified",
+ * "uid","gid","linkTarget"} and is the caller's; "mode" is as st_mode, and "modified" in seconds
+ * since 1970. NOT_FOUND: no such file. Blocks until the sandbox responds. */
 SKIFF_API skiff_code skiff_sandbox_stat(skiff_sandbox* sandbox, const char* path,
                                         const char* options, char** json, skiff_error** error);
 
-/* An array of those objects, sorted by name. They describe symbolic links themselves. */
+/* Lists a directory. `*json` gets an array of the objects of skiff_sandbox_stat, sorted by name,
+ * and is the caller's. They describe symbolic links themselves. NOT_FOUND: no such directory.
+ * INVALID: it is not a directory. EXHAUSTED: it has over a million entries. Blocks until all are
+ * read. */
 SKIFF_API skiff_code skiff_sandbox_list_files(skiff_sandbox* sandbox, const char* path,
                                               const char* options, char** json,
                                               skiff_error** error);
 
-/* Creates a directory with its parents; it may exist. */
+/* Creates a directory with its parents; it may exist. FORBIDDEN: the user may not create it.
+ * INVALID: a file is in the way. Blocks until the sandbox responds. */
 SKIFF_API skiff_code skiff_sandbox_make_directory(skiff_sandbox* sandbox, const char* path,
                                                   const char* options, skiff_error** error);
 
-/* Removes a file, a link, or a directory with all that it holds. */
+/* Removes a file, a link, or a directory with all that it holds. NOT_FOUND: no such path.
+ * FORBIDDEN: the user may not remove it. Blocks until it is removed. */
 SKIFF_API skiff_code skiff_sandbox_remove(skiff_sandbox* sandbox, const char* path,
                                           const char* options, skiff_error** error);
 
-/* These two copy a file or a directory tree to exactly the destination path. `skipped`, which may
- * be NULL, gets a JSON array of the source paths that were left out: devices, FIFOs and sockets,
- * and on the way out links that could lead out of the destination. */
+/* Copies a file or a directory tree of this machine to exactly `path` in the sandbox, with
+ * permission bits. `skipped` (may be NULL) gets a JSON array of the source paths that were left out
+ * (devices, FIFOs and sockets), and is the caller's. NOT_FOUND: `local_path` is missing. Other
+ * errors as skiff_sandbox_write_file. Blocks until the copy is complete. */
 SKIFF_API skiff_code skiff_sandbox_copy_in(skiff_sandbox* sandbox, const char* local_path,
                                            const char* path, const char* options, char** skipped,
                                            skiff_error** error);
+
+/* Copies a file or a directory tree of the sandbox to exactly `local_path`. `skipped` is as in
+ * skiff_sandbox_copy_in, and also lists links that could lead out of the destination. NOT_FOUND:
+ * `path` is missing. FORBIDDEN: it cannot be read, or `local_path` cannot be written. EXHAUSTED:
+ * the files exceed maxBytes, counting 4 KiB more for each in a directory. Blocks until the copy is
+ * complete. */
 SKIFF_API skiff_code skiff_sandbox_copy_out(skiff_sandbox* sandbox, const char* path,
                                             const char* local_path, const char* options,
                                             char** skipped, skiff_error** error);
 
-/* Connects to a TCP port on the sandbox's loopback interface. `*fd` gets a stream socket, which the
- * caller closes. UNAVAILABLE: nothing listens there. */
+/* Connects to a TCP port on the sandbox's loopback interface, also if it has no network. `*fd` gets
+ * a stream socket, which the caller closes. INVALID: `port` is 0. UNAVAILABLE: nothing listens
+ * there. Blocks until it is connected. */
 SKIFF_API skiff_code skiff_sandbox_connect(skiff_sandbox* sandbox, uint16_t port, int* fd,
                                            skiff_error** error);
 
-/* The next three are for a program that reaches a cluster with an HTTP client of its own, and do
- * not block. This one returns the pod that skiff_sandbox_create would create. `portable` is for a
- * Kubernetes other than Skiff. UNSUPPORTED: that could not enforce the options. */
+/* For a program that reaches a cluster with an HTTP client of its own: `*json` gets the Pod that
+ * skiff_sandbox_create would create, and is the caller's. `portable` is not 0 for a Kubernetes
+ * other than Skiff. INVALID: an option. UNSUPPORTED: that Kubernetes could not enforce the options.
+ * Needs no cluster, and does not block. */
 SKIFF_API skiff_code skiff_sandbox_manifest(const char* image, const char* options, int portable,
                                             char** json, skiff_error** error);
 
-/* Reads a sandbox's pod. OK: it runs. UNAVAILABLE: it is starting, and what it waits for. Any other
- * code: it will not run, and why. */
+/* Returns the state of a sandbox, from the JSON of its pod. OK: it runs. UNAVAILABLE: it is
+ * starting, and the message says what it waits for. CONFLICT: it has ended. NOT_FOUND: its image
+ * cannot be pulled. INVALID: the pod is not a sandbox, or cannot start as it is. Needs no cluster,
+ * and does not block. */
 SKIFF_API skiff_code skiff_sandbox_check(const char* pod, skiff_error** error);
 
 /* These callbacks run on the thread that calls a skiff_sandbox or skiff_command function, and may
@@ -852,8 +954,10 @@ typedef struct skiff_sandbox_link {
   skiff_code (*get_pod)(void* context, char** json, skiff_error** error);
 } skiff_sandbox_link;
 
-/* Opens a handle to the running sandbox `pod`. `link` is copied, and its context must outlive the
- * handle and its commands. Its terminate and snapshot are UNSUPPORTED. */
+/* Opens a handle to the running sandbox whose pod has the JSON `pod`. `link` is copied, and its
+ * context must outlive the handle and its commands. `*sandbox` is the caller's, until
+ * skiff_sandbox_free; its terminate and snapshot are UNSUPPORTED. INVALID: `pod` is malformed, or
+ * `link` lacks its size or a callback. Calls no callback, and does not block. */
 SKIFF_API skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbox_link* link,
                                              skiff_sandbox** sandbox, skiff_error** error);
 
@@ -906,8 +1010,9 @@ SKIFF_API skiff_code skiff_snapshot_save(skiff_cluster* cluster, const char* pat
 SKIFF_API skiff_code skiff_snapshot_save_offline(const char* data_dir, const char* path,
                                                  char** summary, skiff_error** error);
 
-/* skiff_snapshot_save_offline for the data directory of `options`, with their encryption key file.
- * CONFLICT also if a key is missing. */
+/* As skiff_snapshot_save_offline, with its errors, for the data directory of `options` and with
+ * their encryption key file. `summary` (may be NULL) gets {"revision","objects","bytes"} and is the
+ * caller's. CONFLICT also if a key is missing. Blocks on disk. */
 SKIFF_API skiff_code skiff_snapshot_save_offline_with(const skiff_options* options,
                                                       const char* path, char** summary,
                                                       skiff_error** error);
@@ -1066,9 +1171,11 @@ SKIFF_API void skiff_saved_free(skiff_saved** saved);
  * program's it has what its last call wrote. */
 SKIFF_API skiff_code skiff_inspect(skiff_cluster* cluster, char** json, skiff_error** error);
 
-/* Calls a route of the test control API, such as "POST" "/settle", and blocks until it is done.
- * `body` is a JSON object or NULL. `*json`, unless `json` is NULL, gets the result; free it with
- * skiff_string_free. A callback may only GET a client. SKIFF_CONFLICT: the API is off. */
+/* Calls a route of the test control API (docs/test-api.md), such as "POST" "/settle", and blocks
+ * until it is done. `body` is a JSON object or NULL. `json` (may be NULL) gets the route's result,
+ * a JSON object, and is the caller's. A callback may only GET a client. CONFLICT: the API is off.
+ * NOT_FOUND: no such route. INVALID: the method or the body does not suit it. Other errors are the
+ * route's. */
 SKIFF_API skiff_code skiff_test_request(skiff_cluster* cluster, const char* method,
                                         const char* path, const char* body, char** json,
                                         skiff_error** error);
@@ -1219,35 +1326,49 @@ SKIFF_API void skiff_options_add_scheduler(skiff_options* options, const char* n
                                            skiff_offer_fn decide, void* context,
                                            skiff_destroy_fn destroy);
 
-/* These do not block, and return 0 or "" for NULL, an index out of range or an unknown resource.
- * Names live during the callback. Amounts of "cpu" are in thousandths, of "memory" in bytes and of
- * other resources in units. skiff_offer_fits returns 1 if the node satisfies the pod's requests and
- * constraints. No result reflects the assignments of skiff_offer_accept. */
+/* The number of pods in the offer. This and the next six functions do not block, return 0 or "" for
+ * a NULL offer, an index out of range or an unknown resource, and do not reflect the assignments of
+ * skiff_offer_accept. */
 SKIFF_API size_t skiff_offer_pod_count(const skiff_offer* offer);
+
+/* The number of nodes in the offer. */
 SKIFF_API size_t skiff_offer_node_count(const skiff_offer* offer);
+
+/* The name of a pod, without its namespace. It lives during the callback. */
 SKIFF_API const char* skiff_offer_pod_name(const skiff_offer* offer, size_t pod);
+
+/* The name of a node. It lives during the callback. */
 SKIFF_API const char* skiff_offer_node_name(const skiff_offer* offer, size_t node);
+
+/* How much of a resource a pod requests: "cpu" in thousandths, "memory" in bytes, and other
+ * resources in units. */
 SKIFF_API int64_t skiff_offer_pod_request(const skiff_offer* offer, size_t pod,
                                           const char* resource);
+
+/* A node's allocatable amount of a resource, less the requests of its pods, in the units of
+ * skiff_offer_pod_request. The resource "pods" counts the further pods that it can take. */
 SKIFF_API int64_t skiff_offer_node_available(const skiff_offer* offer, size_t node,
                                              const char* resource);
+
+/* 1 if the node satisfies the pod's requests and constraints, and otherwise 0. */
 SKIFF_API int skiff_offer_fits(const skiff_offer* offer, size_t pod, size_t node);
 
-/* The whole offer, to be freed with skiff_string_free:
+/* `*json` gets the whole offer, and is the caller's. A pod's "nodes" are the indexes of those that
+ * fit it. Does not block.
  *   {"pods":[{"pod":{...},"requests":{"cpu":100},"nodes":[0]}],
  *    "nodes":[{"name":"node-0","labels":{...},"free":{"cpu":4000,"pods":110}}]} */
 SKIFF_API skiff_code skiff_offer_json(const skiff_offer* offer, char** json, skiff_error** error);
 
 /* Assigns a pod to a node. After the callback the cluster checks the pod's requests and constraints
  * again, and binds it or offers it again. INVALID: an index is out of range, or the pod is assigned
- * already; nothing changes. */
+ * already; nothing changes. Does not block. */
 SKIFF_API skiff_code skiff_offer_accept(skiff_offer* offer, size_t pod, size_t node,
                                         skiff_error** error);
 
 /* Sets the reason (UTF-8, copied, may be NULL) that the declined pods show. They are offered again
  * when another pod of this scheduler is created or assigned, when a node changes or a pod leaves
  * one, every five minutes, and after `retry_after_ms` unless that is -1. INVALID: the delay is
- * neither positive nor -1. */
+ * neither positive nor -1. Does not block. */
 SKIFF_API skiff_code skiff_offer_decline(skiff_offer* offer, const char* reason,
                                          int64_t retry_after_ms, skiff_error** error);
 
@@ -1305,10 +1426,10 @@ SKIFF_API void skiff_container_free(skiff_container** container);
 typedef struct skiff_dashboard skiff_dashboard;
 
 /* Serves the dashboard at `listen` ("IP:PORT", without TLS; NULL: a free port on loopback). The
- * page acts as the user of `kubeconfig`, which is the text of one, such as
- * skiff_cluster_kubeconfig of a cluster that listens. The cluster is not contacted yet. INVALID: an
- * argument is malformed. NOT_FOUND: the kubeconfig names no server. ALREADY_EXISTS: the address is
- * in use. Any thread; blocks briefly. */
+ * page acts as the user of `kubeconfig`, which is the text of one, such as skiff_cluster_kubeconfig
+ * of a cluster that listens. The cluster is not contacted yet. `*dashboard` is the caller's, until
+ * skiff_dashboard_free. INVALID: an argument is malformed. NOT_FOUND: the kubeconfig names no
+ * server. ALREADY_EXISTS: the address is in use. Any thread; blocks briefly. */
 SKIFF_API skiff_code skiff_dashboard_open(const char* kubeconfig, const char* listen,
                                           skiff_dashboard** dashboard, skiff_error** error);
 /* Sets *link to a URL that signs in one browser, once, within 15 minutes. Free it with
@@ -1321,26 +1442,38 @@ SKIFF_API void skiff_dashboard_free(skiff_dashboard** dashboard);
 
 /* ---- queues: they admit suspended Jobs up to a limit (docs/queue.md) ---- */
 
-/* Creates a queue or replaces its limits. `max_running` < 0: any number of Jobs. `resources` (may
- * be NULL) limits what running Jobs request together: "cpu=4,memory=8Gi". INVALID. Blocks. */
+/* Creates a queue or replaces its limits; running Jobs continue. `max_running` 0 pauses the queue,
+ * and a negative one allows any number of Jobs. `resources` (may be NULL) limits what running Jobs
+ * request together: "cpu=4,memory=8Gi". INVALID: the name or `resources` is malformed. NOT_FOUND:
+ * no such namespace. Blocks on disk. */
 SKIFF_API skiff_code skiff_queue_define(skiff_cluster* cluster, const char* name_space,
                                         const char* name, int64_t max_running,
                                         const char* resources, skiff_error** error);
-/* Sets *status to a JSON object with "running", "waiting", "oversized", "used", "maxRunning" and
- * "resources". Free it with skiff_string_free. NOT_FOUND: the queue is not defined. Blocks. */
+
+/* `*status` gets {"kind":"QueueStatus","name","maxRunning","resources","running","waiting",
+ * "oversized","used"} and is the caller's. "maxRunning" is null without a limit. "resources" (the
+ * limits) and "used" map resource names to quantities. "oversized" counts the waiting Jobs that
+ * exceed the limits even alone. INVALID: the name is malformed. NOT_FOUND: the queue is not
+ * defined. Blocks while it lists the Jobs. */
 SKIFF_API skiff_code skiff_queue_status(skiff_cluster* cluster, const char* name_space,
                                         const char* name, char** status, skiff_error** error);
-/* Sets *position to 1 for the Job that is next, and to 0 for one that has been admitted. NOT_FOUND:
- * the queue is not defined, or has no such Job. Blocks. */
+
+/* Sets *position to the place of a waiting Job, where 1 is next, and to 0 for a Job that has been
+ * admitted. INVALID: the queue's name is malformed, or `job` is empty. NOT_FOUND: the queue is not
+ * defined, or has no such Job. Blocks as skiff_queue_status. */
 SKIFF_API skiff_code skiff_queue_position(skiff_cluster* cluster, const char* name_space,
                                           const char* name, const char* job, int64_t* position,
                                           skiff_error** error);
+
 /* As skiff_queue_status, with the Job's "position" and the "reason" why it waits, which is empty
- * once it has been admitted. NOT_FOUND also if the queue has no such Job. */
+ * once it has been admitted. `*status` is the caller's. NOT_FOUND also if the queue has no such
+ * Job. Blocks as skiff_queue_status. */
 SKIFF_API skiff_code skiff_queue_job_status(skiff_cluster* cluster, const char* name_space,
                                             const char* name, const char* job, char** status,
                                             skiff_error** error);
-/* Running Jobs continue, and waiting ones stay suspended. OK if there is no such queue. Blocks. */
+
+/* Deletes a queue's definition. Running Jobs continue, and waiting ones stay suspended. SKIFF_OK
+ * also if there is no such queue. INVALID: the name is malformed. Blocks on disk. */
 SKIFF_API skiff_code skiff_queue_delete(skiff_cluster* cluster, const char* name_space,
                                         const char* name, skiff_error** error);
 
@@ -1354,37 +1487,61 @@ typedef struct skiff_worker skiff_worker;
 SKIFF_API skiff_code skiff_token_create(const char* data_dir, int64_t ttl_ms, char** token,
                                         skiff_error** error);
 
-/* Sets *tokens to a JSON array of the unexpired tokens: {"id", "expires" (RFC 3339), "revoked"}.
- * Free it with skiff_string_free. UNAVAILABLE: the server of `data_dir` is not running. Blocks. */
+/* Sets *tokens to a JSON array of the unexpired tokens, in the order of their expiry: {"id",
+ * "expires" (RFC 3339), "revoked"}. Free it with skiff_string_free. NOT_FOUND: no server has been
+ * started in `data_dir`. UNAVAILABLE: that server is not running. Blocks until it responds. */
 SKIFF_API skiff_code skiff_token_list(const char* data_dir, char** tokens, skiff_error** error);
-/* Makes every server refuse a token, given whole or by its ID. NOT_FOUND: the cluster has no such
- * token. INVALID: it is malformed. UNAVAILABLE: as skiff_token_list. Blocks. */
+
+/* Makes every server refuse a token, given whole or by its ID. Workers that have joined with it are
+ * not affected. NOT_FOUND: the cluster has no such token. INVALID: it is malformed. Other errors as
+ * skiff_token_list. Blocks until the revocation is stored. */
 SKIFF_API skiff_code skiff_token_revoke(const char* data_dir, const char* token_or_id,
                                         skiff_error** error);
 
-/* For skiff_worker_open. `server` is "https://HOST:PORT". Both may be NULL after the first join. */
+/* The cluster that skiff_worker_open joins: `server` is "https://HOST:PORT", and `token` is from
+ * skiff_token_create. Both are copied, and may be NULL after the first join. With a server,
+ * skiff_cluster_open returns INVALID. */
 SKIFF_API void skiff_options_set_join(skiff_options* options, const char* server,
                                       const char* token);
-/* The Node's name (NULL: the host's) and its IP address (NULL: the one that reaches the server).
- */
+
+/* The name of the worker's Node (NULL or "": the name it has joined under, or the host's) and its
+ * IP address (NULL or "": the one it had, or the one that reaches the server). Both are copied. */
 SKIFF_API void skiff_options_set_node(skiff_options* options, const char* name, const char* ip);
+
+/* Adds a label for the worker's Node, or replaces the value of one. Both strings are copied, and
+ * NULL counts as "". skiff_worker_open returns INVALID for a malformed label. */
 SKIFF_API void skiff_options_add_node_label(skiff_options* options, const char* key,
                                             const char* value);
 
 /* Joins the cluster, or resumes from the data directory, and blocks until the node is Ready. It
- * reads the three options above, the data directory (required), the runtime, the registries and the
- * verbosity. A worker that has joined before also starts while no server is reachable. The message
- * of a refused join names the cause and the remedy, and nothing is left behind. ALREADY_EXISTS:
- * another node has the name or the address. UNAVAILABLE: the server does not answer. */
+ * reads the three options above, the data directory (required), the runtime, registries, devices,
+ * direct routing, eviction thresholds, strict, the PID limit and the verbosity. A worker that has
+ * joined before also starts while no server is reachable. `*worker` is the caller's, until
+ * skiff_worker_close. The message of a refused join names the cause and the remedy, and nothing is
+ * left behind. INVALID: an option. FORBIDDEN: the token is wrong or expired, or the server has
+ * another CA. ALREADY_EXISTS: another node has the name or the address. CONFLICT: the data
+ * directory is in use or another's, the pod range is taken, or the clocks differ by more than five
+ * minutes. UNAVAILABLE: the server does not answer. */
 SKIFF_API skiff_code skiff_worker_open(const skiff_options* options, skiff_worker** worker,
                                        skiff_error** error);
-/* "" if `worker` is NULL. The strings live as long as `worker`. */
+
+/* The name of the worker's Node; "" if `worker` is NULL. Lives as long as `worker`. Does not
+ * block. */
 SKIFF_API const char* skiff_worker_name(const skiff_worker* worker);
+
+/* The node's IP address when the worker was opened; "" if `worker` is NULL. Lives as long as
+ * `worker`. Does not block. */
 SKIFF_API const char* skiff_worker_node_ip(const skiff_worker* worker);
-/* Stops and frees *worker, also on failure, and sets it to NULL; NULL and *NULL are ignored. Pods
- * keep running unless `stop_pods` is not 0. Blocks. No other thread may be using the handle. */
+
+/* Stops and frees *worker, also on failure, and sets it to NULL; NULL and *NULL are ignored. With
+ * `stop_pods` 0, pods keep running and the next skiff_worker_open adopts them. Otherwise they and
+ * the node's network are removed, and a failure says what remains. The Node object stays. Blocks
+ * until all is done. No other thread may be using the handle. */
 SKIFF_API skiff_code skiff_worker_close(skiff_worker** worker, int stop_pods, skiff_error** error);
-/* As skiff_cluster_stop_pods. */
+
+/* As skiff_cluster_stop_pods, for the worker's pods; skiff_worker_close then kills the remaining
+ * ones. TIMEOUT names those that still run, and the call may be repeated. Blocks for at most
+ * `timeout_ms`. */
 SKIFF_API skiff_code skiff_worker_stop_pods(skiff_worker* worker, int64_t timeout_ms,
                                             skiff_error** error);
 
