@@ -1,6 +1,6 @@
 """One table of cases for both implementations of the Job calls.
 
-The C and C++ calls are in src/cluster/workloads. The Python calls, which serve both an embedded
+The C and C++ calls are in src/sdk. The Python calls, which serve both an embedded
 Cluster and a Connection, are in bindings/python/skiff/_operations.py. Every case must give the same
 text through each of them.
 """

@@ -1,7 +1,7 @@
 // Restores a backup into a data directory that holds no cluster.
 //
 // Everything is unpacked and verified in a staging directory before it gets its place. Nothing
-// starts on the data directory until the restore is complete (recovery/unfinished_restore.h).
+// starts on the data directory until the restore is complete (datadir/unfinished_restore.h).
 //
 // Threads: one at a time, in a process that has no cluster open. Blocks.
 #pragma once
