@@ -109,5 +109,57 @@ TEST_CASE("a Job's demand is that of the pods that can run at once") {
   }
 }
 
+TEST_CASE("positions follow the order of admission, with oversized Jobs last") {
+  const struct {
+    std::vector<QueuedJob> jobs;
+    std::vector<int64_t> positions;
+  } rows[] = {
+      {{{"a", "0", true}, {"b"}, {"c"}}, {0, 1, 2}},
+      {{{"a"}, {.name = "b", .priority = 1}, {.name = "c", .priority = -1}}, {2, 1, 3}},
+      {{{"a"}, {"b"}, {.name = "c", .user = "u"}}, {1, 3, 2}},
+      {{{"a", "5"}, {"b", "6"}, {"c", "4"}}, {2, 3, 1}},
+  };
+  for (const auto& row : rows) {
+    const JobQueue queue = QueueOfCase({"", 1, 4, row.jobs, ""});
+    std::vector<int64_t> positions;
+    positions.reserve(row.jobs.size());
+    for (const QueuedJob& job : row.jobs) positions.push_back(queue.Position(job.name));
+    CHECK(positions == row.positions);
+  }
+}
+
+TEST_CASE("a queue's definition names each limit once") {
+  const struct {
+    const char* key;
+    const char* value;
+    bool valid;
+    std::optional<int64_t> max_running = std::nullopt;
+    size_t resources = 0;
+  } rows[] = {
+      {"max-running", "3", true, 3},
+      {"max-running", "0", true, 0},
+      {"max-running", "", true},
+      {"max-running", "-1", false},
+      {"max-running", "1.5", false},
+      {"resources", "", true},
+      {"resources", "cpu=4, memory=8Gi,example.com/gpu=1,hugepages-2Mi=2Mi", true, {}, 4},
+      {"resources", "cpu=1,cpu=2", false, {}, 1},
+      {"resources", "cpu=-1", false},
+      {"resources", "cpu", false},
+      {"resources", "gpu=1", false},
+      {"limit", "3", false},
+  };
+  for (const auto& row : rows) {
+    CAPTURE(row.key, row.value);
+    corev1::ConfigMap map;
+    (*map.mutable_data())[row.key] = row.value;
+    std::vector<api::FieldError> errors;
+    const QueueDefinition definition = ParseQueueDefinition(map, &errors);
+    CHECK(errors.empty() == row.valid);
+    CHECK(definition.max_running.value_or(-1) == row.max_running.value_or(-1));
+    CHECK(definition.resources.size() == row.resources);
+  }
+}
+
 }  // namespace
 }  // namespace skiff::client

@@ -57,6 +57,14 @@ std::string ObjectId::ToString() const {
   return absl::StrCat(kind, " ", name_space, name_space.empty() ? "" : "/", name);
 }
 
+int ApplyRank(const ObjectId& id) {
+  if (id.Is("", "Namespace") || id.kind == "CustomResourceDefinition") return 0;
+  if (id.group == "admissionregistration.k8s.io") return 3;
+  const bool workload = id.group == "apps" || id.group == "batch" || id.Is("", "Pod") ||
+                        id.Is("", "ReplicationController") || id.Is("", "PersistentVolumeClaim");
+  return workload ? 2 : 1;
+}
+
 std::string GroupOfApiVersion(const std::string& api_version) {
   const size_t slash = api_version.find('/');
   return slash == std::string::npos ? "" : api_version.substr(0, slash);

@@ -30,6 +30,10 @@ struct ObjectId {
   std::string ToString() const;
 };
 
+// Objects are applied in this order, and pruned in the reverse order. Webhooks come last because
+// they reject writes until their servers run.
+int ApplyRank(const ObjectId& id);
+
 // Returns "apps" for "apps/v1", and "" for "v1".
 std::string GroupOfApiVersion(const std::string& api_version);
 

@@ -20,16 +20,6 @@ constexpr char kOverriddenDigest[] = "overridden";
 // In place of the digest of a Job from just before its deletion until it is created again.
 constexpr char kReplacingDigest[] = "replacing";
 
-// Objects are applied in this order, and pruned in the reverse order. Webhooks come last because
-// they reject writes until their servers run.
-int ApplyRank(const ObjectId& id) {
-  if (id.Is("", "Namespace") || id.kind == "CustomResourceDefinition") return 0;
-  if (id.group == "admissionregistration.k8s.io") return 3;
-  const bool workload = id.group == "apps" || id.group == "batch" || id.Is("", "Pod") ||
-                        id.Is("", "ReplicationController") || id.Is("", "PersistentVolumeClaim");
-  return workload ? 2 : 1;
-}
-
 // A Secret's uid salts its digest, so that a reader of the record cannot test guessed passwords.
 std::string DocumentDigest(const Document& document, const api::ObjectPtr& live) {
   const std::string salt =
