@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/notification.h"
 #include "base/signal_mask.h"
 #include "base/status.h"
@@ -54,14 +55,14 @@ absl::StatusOr<std::thread> TryStartThread(const std::string& name, Executor::Ta
 }
 
 void WaitForResource(absl::FunctionRef<absl::Status()> attempt) {
-  constexpr int kLongestPauseMs = 200;
-  for (int pause_ms = 1;; pause_ms = std::min(2 * pause_ms, kLongestPauseMs)) {
+  constexpr Backoff kBackoff{absl::Milliseconds(1), absl::Milliseconds(200)};
+  for (absl::Duration pause = kBackoff.first;; pause = kBackoff.Next(pause)) {
     const absl::Status status = attempt();
     if (status.ok()) return;
-    if (pause_ms == 1) {
+    if (pause == kBackoff.first) {
       std::fprintf(stderr, "skiff: %s; waiting\n", std::string(status.message()).c_str());
     }
-    poll(nullptr, 0, pause_ms);
+    poll(nullptr, 0, static_cast<int>(absl::ToInt64Milliseconds(pause)));
   }
 }
 

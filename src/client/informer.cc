@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 
 namespace skiff::client {
 namespace {
@@ -112,8 +113,8 @@ void Informer::Apply(const std::string& key, const api::ObjectPtr& now) {
 
 void Informer::OnEnd(absl::Status) {
   watch_.reset();
-  pause_ = std::clamp(pause_ * 2, absl::Milliseconds(50), absl::Seconds(30));
-  retry_ = executor_->PostAfter(pause_ * (0.5 + executor_->rng().Unit() / 2), [this] {
+  pause_ = Backoff{absl::Milliseconds(50), absl::Seconds(30)}.Next(pause_);
+  retry_ = executor_->PostAfter(WithJitter(pause_, executor_->rng()), [this] {
     retry_ = 0;
     Open();
   });

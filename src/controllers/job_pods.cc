@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
+#include "base/backoff.h"
 
 namespace skiff::controllers {
 namespace {
@@ -107,7 +108,7 @@ absl::Time PodEndedAt(const corev1::Pod& pod) {
 
 absl::Duration FailurePause(int failures) {
   if (failures <= 0) return absl::ZeroDuration();
-  return std::min(absl::Seconds(10) * (1 << std::min(failures - 1, 10)), absl::Minutes(10));
+  return Backoff{absl::Seconds(10), absl::Minutes(10)}.Delay(failures - 1);
 }
 
 FailureVerdict JudgeFailure(const corev1::Pod& pod, const batchv1::Job& job) {

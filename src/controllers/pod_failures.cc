@@ -1,6 +1,6 @@
 #include "controllers/pod_failures.h"
 
-#include <algorithm>
+#include "base/backoff.h"
 
 namespace skiff::controllers {
 namespace {
@@ -20,8 +20,7 @@ void NoteFailure(absl::Time now, PodFailures* failures) {
 absl::Time PauseEnd(const PodFailures& failures, absl::Time now) {
   // One that lies ahead was noted by a clock that was set since.
   if (failures.count == 0 || failures.last > now) return absl::InfinitePast();
-  const int doublings = std::min(failures.count - 1, 10);
-  return failures.last + std::min(kFirstPause * (1 << doublings), kLongestPause);
+  return failures.last + Backoff{kFirstPause, kLongestPause}.Delay(failures.count - 1);
 }
 
 }  // namespace skiff::controllers

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "client/commit_in_steps.h"
 
 namespace skiff::controllers {
@@ -152,7 +153,7 @@ void Runner::Succeeded(const std::string& key, int creates) {
 
 absl::Duration Runner::PauseAfter(const std::string& key, int failures) const {
   const absl::Duration first = rooms_.contains(key) ? refused_pause_ : kShortestPause;
-  return std::min(first * (1 << std::min(failures, 14)), absl::Seconds(60));
+  return Backoff{first, absl::Seconds(60)}.Delay(failures);
 }
 
 void Runner::BackOff(const std::string& key) {

@@ -12,6 +12,7 @@
 #include "api/conditions.h"
 #include "api/custom_kind.h"
 #include "api/errors.h"
+#include "base/backoff.h"
 #include "k8s.io/api/storagemigration/v1/generated.pb.h"
 #include "k8s.io/apiextensions_apiserver/pkg/apis/apiextensions/v1/generated.pb.h"
 
@@ -26,8 +27,7 @@ using storagemigrationv1::StorageVersionMigration;
 constexpr size_t kMigrationBatch = 32;
 // How long a migration waits for its resource to appear, as in Kubernetes.
 constexpr absl::Duration kResourceWait = absl::Minutes(1);
-constexpr absl::Duration kFirstMigrationRetry = absl::Milliseconds(250);
-constexpr absl::Duration kLongestMigrationRetry = absl::Seconds(30);
+constexpr Backoff kMigrationBackoff{absl::Milliseconds(250), absl::Seconds(30)};
 constexpr char kMigratingCondition[] = "StorageMigrating";  // Of the CRD.
 
 // "widgets.example.com", which is also the name of the CRD.
@@ -104,7 +104,7 @@ class StorageMigrationController final : public Reconciler {
     std::string error;  // Of the current batch.
     bool permanent = false;
     absl::Time retry_at = absl::InfinitePast();
-    absl::Duration retry_delay = kFirstMigrationRetry;
+    absl::Duration retry_delay = kMigrationBackoff.first;
   };
 
   absl::Time Now() const { return context_.executor->clock().Now(); }
@@ -217,10 +217,10 @@ class StorageMigrationController final : public Reconciler {
     if (--progress->in_flight > 0) return;
     if (progress->error.empty()) {
       progress->done_through = progress->batch_end;
-      progress->retry_delay = kFirstMigrationRetry;
+      progress->retry_delay = kMigrationBackoff.first;
     } else {
       progress->retry_at = Now() + progress->retry_delay;
-      progress->retry_delay = std::min(2 * progress->retry_delay, kLongestMigrationRetry);
+      progress->retry_delay = kMigrationBackoff.Next(progress->retry_delay);
     }
     context_.runner->Enqueue(resource);
   }

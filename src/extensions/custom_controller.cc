@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/json_value.h"
 #include "api/selector.h"
+#include "base/backoff.h"
 #include "base/callback.h"
 #include "base/status.h"
 #include "controllers/controllers.h"
@@ -16,9 +17,7 @@
 namespace skiff::extensions {
 namespace {
 
-constexpr absl::Duration kFirstRetry = absl::Milliseconds(5);
-constexpr absl::Duration kLongestRetry = absl::Minutes(1);
-constexpr int kDoublings = 14;  // From the first to the longest.
+constexpr Backoff kReconcileBackoff{absl::Milliseconds(5), absl::Minutes(1)};
 
 thread_local const sdk::Objects* called_for = nullptr;
 
@@ -324,8 +323,7 @@ void CustomController::OnDone(const std::string& key, Done done) {
   } else {
     if (errors_ != nullptr) errors_->Increment();
     logger_.Warning("%s %s: %s", name(), key, result.status().message());
-    const int doublings = std::min(failures_[key]++, kDoublings);
-    WakeLater(key, std::min(kFirstRetry * (1 << doublings), kLongestRetry));
+    WakeLater(key, kReconcileBackoff.Delay(failures_[key]++));
   }
   Schedule();
   if (after_call_ != nullptr) after_call_();

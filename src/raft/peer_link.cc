@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/status.h"
 
 namespace skiff::raft {
@@ -166,11 +167,10 @@ void PeerLink::Lost(const absl::Status& why) {
   }
   shared_->problems.Wrong(about_, absl::StrCat(why.message(), "; trying again"));
   const PeerOptions& options = shared_->options;
-  const absl::Duration pause =
-      std::min(options.redial_max, options.redial_min * std::exp2(std::min(failures_++, 30)));
+  const absl::Duration pause = Backoff{options.redial_min, options.redial_max}.Delay(failures_++);
   // At random within the upper half, so that those who lost each other at once do not meet for
   // ever.
-  DialAfter(pause * (0.5 + shared_->executor->rng().Unit() / 2));
+  DialAfter(WithJitter(pause, shared_->executor->rng()));
 }
 
 void PeerLink::DialAfter(absl::Duration pause) {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/backoff.h"
 #include "base/status.h"
 #include "scheduler/topology.h"
 #include "scheduler/volume_binding.h"
@@ -18,9 +19,7 @@ constexpr size_t kChecksPerAttempt = 512;
 // No attempt starts while this many commits are in flight, which bounds the store's backlog.
 constexpr int kMaxInFlight = 2048;
 // Between attempts to bind one pod: doubled each time.
-constexpr absl::Duration kFirstRetry = absl::Seconds(1);
-constexpr absl::Duration kLongestRetry = absl::Seconds(10);
-constexpr int kDoublings = 4;  // From the first to the longest.
+constexpr Backoff kRetryBackoff{absl::Seconds(1), absl::Seconds(10)};
 
 }  // namespace
 
@@ -315,8 +314,7 @@ void Scheduler::TryAgain(Pod& pod) {
 
 void Scheduler::Retry(Pod& pod, int failures) {
   if (!retries_.insert(pod.info.key).second) return;
-  const absl::Duration pause =
-      std::min(kFirstRetry * (1 << std::min(failures, kDoublings)), kLongestRetry);
+  const absl::Duration pause = kRetryBackoff.Delay(failures);
   loop_->PostAfter(pause, [this, alive = alive_, key = pod.info.key] {
     if (!*alive || retries_.erase(key) == 0) return;
     const auto it = pods_.find(key);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/public_key.h"
 #include "base/status.h"
@@ -18,8 +19,7 @@ constexpr absl::Duration kJoinPatience = absl::Seconds(5);
 constexpr absl::Duration kJoinRetryPause = absl::Milliseconds(100);
 constexpr absl::Duration kJoinTimeout = absl::Seconds(20);
 constexpr absl::Duration kMaxRenewalPeriod = absl::Hours(24);
-constexpr absl::Duration kMinRenewalBackoff = absl::Milliseconds(500);
-constexpr absl::Duration kMaxRenewalBackoff = absl::Minutes(1);
+constexpr Backoff kRenewalBackoff{absl::Milliseconds(500), absl::Minutes(1)};
 
 absl::StatusOr<std::string> CallWhileUnavailable(http::ClientRequest request) {
   request.timeout = kJoinTimeout;
@@ -116,7 +116,7 @@ void CertificateRenewer::OnResponse(const absl::StatusOr<std::string>& body) {
     if (!pool_->offline()) {
       logger_.Warning("cannot renew the node's certificates: %s", enrollment.status().message());
     }
-    backoff_ = std::clamp(backoff_ * 2, kMinRenewalBackoff, kMaxRenewalBackoff);
+    backoff_ = kRenewalBackoff.Next(backoff_);
     retry_timer_ = pool_->loop()->PostAfter(backoff_, [this] { RenewNow(); });
   }
   on_result_(enrollment);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "api/errors.h"
+#include "base/backoff.h"
 #include "base/big_endian.h"
 #include "base/status.h"
 #include "client/remote/watch_cursor.h"
@@ -19,8 +20,7 @@ namespace {
 // The server ends each watch after one to two times this long, so that a connection which a NAT
 // has dropped silently is replaced.
 constexpr uint64_t kMinWatchSeconds = 120;
-constexpr absl::Duration kMinWatchBackoff = absl::Milliseconds(20);
-constexpr absl::Duration kMaxWatchBackoff = absl::Seconds(5);
+constexpr Backoff kWatchBackoff{absl::Milliseconds(20), absl::Seconds(5)};
 
 ServerPool::Call ProtobufCall(std::string method, std::string target) {
   ServerPool::Call call;
@@ -113,8 +113,7 @@ class ResumingWatch : public std::enable_shared_from_this<ResumingWatch> {
       closed_ = true;
       return relay_->End(why);
     }
-    backoff_ =
-        why.ok() ? kMinWatchBackoff : std::clamp(backoff_ * 2, kMinWatchBackoff, kMaxWatchBackoff);
+    backoff_ = why.ok() ? kWatchBackoff.first : kWatchBackoff.Next(backoff_);
     pool_->loop()->PostAfter(backoff_, [self] { self->Open(); });
   }
 

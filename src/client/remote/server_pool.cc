@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "api/errors.h"
+#include "base/backoff.h"
 #include "base/status.h"
 #include "client/remote/worker_protocol.h"
 
@@ -25,8 +26,7 @@ constexpr int kMaxReadsInFlight = 16;
 bool IsPlainRead(const ServerPool::Call& call) {
   return call.method == "GET" && call.on_data == nullptr;
 }
-constexpr absl::Duration kMinProbeBackoff = absl::Milliseconds(100);
-constexpr absl::Duration kMaxProbeBackoff = absl::Seconds(4);
+constexpr Backoff kProbeBackoff{absl::Milliseconds(100), absl::Seconds(4)};
 constexpr int kMaxReadAttempts = 3;
 
 absl::StatusOr<std::string> BodyOfResponse(absl::StatusOr<http::ClientResponse> response) {
@@ -150,8 +150,8 @@ void ServerPool::OnProbeFailure(const absl::Status& why) {
   for (const CallId id : CallIds(/*sent=*/false)) {
     if (calls_.at(id).call.on_data == nullptr) Finish(id, outage_);
   }
-  backoff_ = std::clamp(backoff_ * 2, kMinProbeBackoff, kMaxProbeBackoff);
-  timer_ = loop_->PostAfter(backoff_ * (0.5 + loop_->rng().Unit() / 2), [this] { Probe(); });
+  backoff_ = kProbeBackoff.Next(backoff_);
+  timer_ = loop_->PostAfter(WithJitter(backoff_, loop_->rng()), [this] { Probe(); });
   for (const auto& done : std::exchange(on_refreshed_, {})) done();
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/csi.h"
 #include "api/local_path.h"
+#include "base/backoff.h"
 #include "node/csi/claim_expansion.h"
 #include "node/volumes/host_paths.h"
 #include "node/volumes/storage_references.h"
@@ -324,8 +325,8 @@ void CsiVolumes::OnFailure(const Key& key, Operation operation, const absl::Stat
   Entry& entry = entries_.at(key);
   const bool waits = IsCsiWait(why);
   const int failures = entry.failures++;
-  const absl::Duration delay = std::min(kCsiFirstRetry * (1 << std::min(failures, 10)),
-                                        waits ? kCsiLongestPoll : kCsiLongestRetry);
+  const absl::Duration delay =
+      Backoff{kCsiFirstRetry, waits ? kCsiLongestPoll : kCsiLongestRetry}.Delay(failures);
   entry.retry = node_.loop->PostAfter(delay, [this, key] {
     entries_.at(key).retry = 0;
     Step(key);

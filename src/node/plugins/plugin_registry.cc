@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/list_directory.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
@@ -21,8 +22,7 @@ namespace {
 
 constexpr absl::Duration kRegistrationTimeout = absl::Seconds(10);
 // A socket exists shortly before its server listens, so the first retries are quick.
-constexpr absl::Duration kFirstRegistrationRetry = absl::Milliseconds(25);
-constexpr absl::Duration kLongestRegistrationRetry = absl::Minutes(1);
+constexpr Backoff kRegistrationBackoff{absl::Milliseconds(25), absl::Minutes(1)};
 constexpr absl::Duration kRegistryPollInterval = absl::Seconds(1);
 
 }  // namespace
@@ -33,7 +33,7 @@ struct PluginRegistry::Socket {
   GrpcClient client;
   std::string identity;  // Tells this file from a later one at the same path.
   PluginKey plugin;      // Empty until GetInfo has succeeded.
-  absl::Duration delay = kFirstRegistrationRetry;
+  absl::Duration delay = kRegistrationBackoff.first;
   Executor::TimerId retry = 0;
   std::string logged_error;
 };
@@ -202,7 +202,7 @@ void PluginRegistry::RetryLater(const SocketPtr& socket, const absl::Status& why
   loop_->Cancel(socket->retry);
   socket->retry = loop_->PostAfter(
       socket->delay, [this, weak = std::weak_ptr(socket)] { AskForInfo(weak.lock()); });
-  socket->delay = std::min(2 * socket->delay, kLongestRegistrationRetry);
+  socket->delay = kRegistrationBackoff.Next(socket->delay);
 }
 
 }  // namespace skiff::node

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/containers.h"
 #include "api/time.h"
+#include "base/backoff.h"
 #include "node/pods/pod_refusal.h"
 #include "node/pods/resize.h"
 #include "node/pods/run_pod.h"
@@ -240,7 +241,7 @@ bool MayGoOn(const corev1::Pod& pod, const corev1::Container& container,
 
 absl::Duration CrashBackoff(int crashes) {
   if (crashes <= 1) return absl::ZeroDuration();
-  return std::min(absl::Seconds(10) * (1 << std::min(crashes - 2, 5)), absl::Minutes(5));
+  return Backoff{absl::Seconds(10), absl::Minutes(5)}.Delay(crashes - 2);
 }
 
 void ForgetOldImages(const corev1::Pod& before, const corev1::Pod& now, PodMemory* memory) {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "api/json_value.h"
+#include "base/backoff.h"
 #include "base/elastic_pool.h"
 #include "base/read_file.h"
 #include "base/replace_file.h"
@@ -44,14 +45,14 @@ struct BackupAttempts {
 // those are repeated less often. `failures` counts the earlier such outcomes since the scheduled
 // time.
 absl::Duration BackupRetryDelay(BackupOutcome outcome, int failures) {
-  const absl::Duration doubled = kFirstBackupRetry * (1 << std::min(failures, 16));
   switch (outcome) {
     case BackupOutcome::kNotBegun:
-      return std::min(doubled, absl::Minutes(5));
+      return Backoff{kFirstBackupRetry, absl::Minutes(5)}.Delay(failures);
     case BackupOutcome::kFailed:
-      return std::min(doubled, absl::Hours(1));
+      return Backoff{kFirstBackupRetry, absl::Hours(1)}.Delay(failures);
     case BackupOutcome::kPartial:
-      return failures < 3 ? kFirstBackupRetry * (1 << (3 * failures)) : absl::InfiniteDuration();
+      return failures < 3 ? Backoff{kFirstBackupRetry}.Delay(3 * failures)
+                          : absl::InfiniteDuration();
     default:
       return absl::InfiniteDuration();
   }

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/percent_encode.h"
 #include "base/status.h"
@@ -24,7 +25,7 @@ namespace {
 
 // The delays between these attempts add up to 16 seconds.
 constexpr int kS3Attempts = 8;
-constexpr int kLongestS3DelayMs = 4000;
+constexpr Backoff kS3Backoff{absl::Milliseconds(250), absl::Seconds(4)};
 constexpr int kLongestS3RetryAfterSeconds = 30;
 
 std::string S3Hmac(absl::string_view key, absl::string_view text) {
@@ -63,7 +64,7 @@ bool S3Succeeded(const S3Request& request, const http::ClientResponse& response)
 absl::Duration S3RetryDelay(int attempt, const absl::StatusOr<http::ClientResponse>& response) {
   int seconds = 0;
   if (!response.ok() || !absl::SimpleAtoi(response->Header("Retry-After"), &seconds)) seconds = 0;
-  return std::max(absl::Milliseconds(std::min(125 << attempt, kLongestS3DelayMs)),
+  return std::max(kS3Backoff.Delay(attempt - 1),
                   absl::Seconds(std::min(seconds, kLongestS3RetryAfterSeconds)));
 }
 

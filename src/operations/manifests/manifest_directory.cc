@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "operations/manifests/directory_status.h"
 #include "operations/manifests/sync_pass.h"
 #include "worker/nodes/images.h"
@@ -118,7 +119,7 @@ void ManifestDirectory::Sync(const DirectoryScan& previous, bool quiet) {
   }
   retry_delay_ = problems.empty()
                      ? absl::ZeroDuration()
-                     : std::clamp(2 * retry_delay_, kManifestScanInterval, kLongestManifestRetry);
+                     : Backoff{kManifestScanInterval, kLongestManifestRetry}.Next(retry_delay_);
   next_sync_ =
       SystemClock().Monotonic() + (problems.empty() ? kManifestResyncInterval : retry_delay_);
 }

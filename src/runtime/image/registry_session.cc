@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/percent_encode.h"
 #include "base/status.h"
 #include "runtime/image/digest.h"
@@ -24,7 +25,7 @@ constexpr int kMaxRedirects = 10;
 constexpr int kMaxAttempts = 3;  // In a row without progress.
 constexpr absl::Duration kStallTimeout = absl::Seconds(60);
 constexpr absl::Duration kSmallRequestTimeout = absl::Minutes(2);
-constexpr absl::Duration kFirstRetryDelay = absl::Milliseconds(250);
+constexpr Backoff kRegistryBackoff{absl::Milliseconds(250)};
 constexpr absl::Duration kLongestRetryAfter = absl::Seconds(10);
 constexpr char kUnreserved[] = "-._~";  // RFC 3986, section 2.3.
 constexpr char kManifestTypes[] =
@@ -392,8 +393,8 @@ RegistrySession::Response RegistrySession::SendAuthorized(const http::ClientRequ
 RegistrySession::Response RegistrySession::SendWithRetries(const http::ClientRequest& request,
                                                            const http::BodyStream& stream,
                                                            http::Cancellation* cancellation) {
-  absl::Duration delay = kFirstRetryDelay;
-  for (int attempt = 1;; ++attempt, delay *= 2) {
+  absl::Duration delay = kRegistryBackoff.first;
+  for (int attempt = 1;; ++attempt, delay = kRegistryBackoff.Next(delay)) {
     Response response = SendAuthorized(request, stream, cancellation);
     if (!response.ok() || attempt == kMaxAttempts ||
         (response->status != 429 && response->status < 500)) {

@@ -9,14 +9,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/list_directory.h"
 #include "runtime/file_tree.h"
 
 namespace skiff::runtime {
 namespace {
 
-constexpr absl::Duration kFirstDeletionRetry = absl::Seconds(1);
-constexpr absl::Duration kLongestDeletionRetry = absl::Hours(1);
+constexpr Backoff kDeletionBackoff{absl::Seconds(1), absl::Hours(1)};
 
 }  // namespace
 
@@ -30,7 +30,7 @@ void DiscardedFiles::DeleteLeftovers() {
   for (const std::string& name : names) {
     const std::string path = absl::StrCat(dir_, "/", name);
     if (pool_ != nullptr) {
-      DeleteLater(path, kFirstDeletionRetry);
+      DeleteLater(path, kDeletionBackoff.first);
     } else {
       RemoveTree(path).IgnoreError();
     }
@@ -48,7 +48,7 @@ absl::Status DiscardedFiles::Add(const std::string& path) {
     if (rename(path.c_str(), to.c_str()) == 0 ||
         ((mkdir(dir_.c_str(), 0777) == 0 || errno == EEXIST) &&
          rename(path.c_str(), to.c_str()) == 0)) {
-      DeleteLater(to, kFirstDeletionRetry);
+      DeleteLater(to, kDeletionBackoff.first);
       return absl::OkStatus();
     }
   }
@@ -65,7 +65,7 @@ void DiscardedFiles::DeleteLater(const std::string& path, absl::Duration retry_d
     if (const absl::Status removed = RemoveTree(path); !removed.ok()) {
       self->logger_.Warning("cannot delete %s: %s", path, std::string(removed.message()));
       self->loop_->PostAfter(retry_delay, [self, path, retry_delay] {
-        self->DeleteLater(path, std::min(2 * retry_delay, kLongestDeletionRetry));
+        self->DeleteLater(path, kDeletionBackoff.Next(retry_delay));
       });
     }
     const MutexLock lock(&self->mutex_);
