@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <string>
 
+#include "base/pending_file.h"
 #include "base/status.h"
 #include "base/sync_directory.h"
 #include "base/unique_fd.h"
@@ -22,13 +23,10 @@ namespace skiff {
 // Writes `path`.new with mode 0600 and renames it. After a crash the file has either its old or its
 // new contents. The directory must exist. An error names the file or the directory.
 inline absl::Status ReplacePrivateFile(const std::string& path, absl::string_view bytes) {
-  const std::string fresh = path + ".new";
-  const UniqueFd fd(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!fd.valid() || fchmod(fd.get(), 0600) != 0 || !WriteFully(fd.get(), bytes) ||
-      fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0) {
-    return ErrnoStatus(errno, path);
-  }
-  return SyncDirectory(std::filesystem::path(path).parent_path().string());
+  SKIFF_ASSIGN_OR_RETURN(PendingFile file, PendingFile::Create(path));
+  if (fchmod(file.fd().get(), 0600) != 0) return ErrnoStatus(errno, path);
+  SKIFF_RETURN_IF_ERROR(file.Write(bytes));
+  return file.Commit(FileSync::kFileAndDirectory);
 }
 
 }  // namespace skiff

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/list_directory.h"
+#include "base/pending_file.h"
 #include "base/read_file.h"
 #include "base/status.h"
 
@@ -61,13 +62,9 @@ absl::StatusOr<uint32_t> PodLinks::Lease(const std::string& pod_uid) {
     next_ = (next_ + 1) % count;
     if (taken.contains(number)) continue;
     const std::string path = absl::StrCat(lease_dir_, "/", pod_uid);
-    const std::string temporary = path + ".new";
-    if (!(std::ofstream(temporary) << absl::StrCat(number) << std::flush) ||
-        rename(temporary.c_str(), path.c_str()) != 0) {
-      const int error = errno;
-      unlink(temporary.c_str());
-      return ErrnoStatus(error, absl::StrCat("record the pod's address in ", path));
-    }
+    SKIFF_RETURN_IF_ERROR(ReplaceFileContents(
+        path, absl::StrCat(number), FileSync::kNone,
+        {.mode = 0666, .error_context = "record the pod's address in " + path}));
     return leases_[pod_uid] = number;
   }
   if (!kept_.empty()) {

@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/pending_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "raft/chunked_file.h"
@@ -146,16 +147,8 @@ absl::Status MarkDataDir(const std::string& dir) {
     if (ignored || size == 0 || size % kWalChunk != 0) return absl::OkStatus();  // The next start.
   }
   const std::string path = absl::StrCat(dir, "/FORMAT");
-  const std::string fresh = absl::StrCat(path, ".new");
-  const UniqueFd fd(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  const auto size = static_cast<ssize_t>(sizeof(kFormatText) - 1);
-  if (!fd.valid() || write(fd.get(), kFormatText, sizeof(kFormatText) - 1) != size ||
-      fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0) {
-    return ErrnoStatus(errno, absl::StrCat("cannot write ", path));
-  }
-  const UniqueFd folder(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!folder.valid() || fsync(folder.get()) != 0) return ErrnoStatus(errno, dir);
-  return absl::OkStatus();
+  return ReplaceFileContents(path, kFormatText, FileSync::kFileAndDirectory,
+                             {.error_context = "cannot write " + path});
 }
 
 absl::Status FindDamagedTable(const std::string& dir, const rocksdb::Status& opened) {

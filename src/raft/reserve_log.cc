@@ -11,8 +11,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/big_endian.h"
+#include "base/pending_file.h"
 #include "base/status.h"
-#include "base/sync_directory.h"
 #include "raft/chunked_file.h"
 #include "raft/crc32c.h"
 #include "raft/record_check.h"
@@ -124,18 +124,13 @@ absl::Status ReserveLog::Allocate() {
   const uint64_t total = uint64_t{disk.f_blocks} * disk.f_frsize;  // 0 on a tmpfs without a limit.
   const uint64_t size =
       total == 0 ? kLargestReserve : std::clamp(total / 16, kSmallestReserve, kLargestReserve);
-  const std::string fresh = path_ + ".new";
-  UniqueFd file(open(fresh.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  int error = file.valid() ? posix_fallocate(file.get(), 0, static_cast<off_t>(size)) : errno;
-  if (error == 0 && (fsync(file.get()) != 0 || rename(fresh.c_str(), path_.c_str()) != 0)) {
-    error = errno;
-  }
-  if (error != 0) {
-    unlink(fresh.c_str());
-    return ErrnoStatus(error, "cannot allocate " + path_);
-  }
-  SKIFF_RETURN_IF_ERROR(SyncDirectory(dir_));
-  file_ = std::move(file);
+  const std::string context = "cannot allocate " + path_;
+  SKIFF_ASSIGN_OR_RETURN(PendingFile file, PendingFile::Create(path_, {.flags = O_RDWR | O_TRUNC,
+                                                                       .error_context = context}));
+  const int error = posix_fallocate(file.fd().get(), 0, static_cast<off_t>(size));
+  if (error != 0) return ErrnoStatus(error, context);
+  SKIFF_RETURN_IF_ERROR(file.Commit(FileSync::kFileAndDirectory));
+  file_ = file.TakeFd();
   MutexLock lock(&mutex_);
   capacity_ = size - kSector;
   return absl::OkStatus();

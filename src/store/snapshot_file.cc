@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/pending_file.h"
 #include "base/status.h"
 #include "base/sync_directory.h"
 #include "base/unique_fd.h"
@@ -153,24 +154,15 @@ SnapshotSummary WriteSnapshot(const Snapshot& snapshot,
 
 absl::StatusOr<SnapshotSummary> SaveSnapshot(const Snapshot& snapshot, const std::string& path,
                                              const SecretKeys& keys) {
-  const std::string fresh = path + ".new";
-  const UniqueFd fd(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!fd.valid()) return ErrnoStatus(errno, path);
+  SKIFF_ASSIGN_OR_RETURN(PendingFile file, PendingFile::Create(path));
   absl::Status written;
   const auto write_piece = [&](absl::string_view bytes) {
-    if (WriteFully(fd.get(), bytes)) return true;
-    written = ErrnoStatus(errno, path);
-    return false;
+    written.Update(file.Write(bytes));
+    return written.ok();
   };
   const SnapshotSummary out = WriteSnapshot(snapshot, write_piece, keys);
-  if (written.ok() && (fsync(fd.get()) != 0 || rename(fresh.c_str(), path.c_str()) != 0)) {
-    written = ErrnoStatus(errno, path);
-  }
-  if (!written.ok()) {
-    unlink(fresh.c_str());
-    return written;
-  }
-  SKIFF_RETURN_IF_ERROR(SyncParent(path));
+  SKIFF_RETURN_IF_ERROR(written);
+  SKIFF_RETURN_IF_ERROR(file.Commit(FileSync::kFileAndDirectory));
   return out;
 }
 

@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "base/fnv1a.h"
+#include "base/pending_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
-#include "base/write_fully.h"
 #include "client/informer.h"
 #include "client/remote/wire_format.h"
 
@@ -28,13 +28,8 @@ constexpr char kScratchFile[] = ".new";
 
 absl::Status WriteCacheFile(const std::string& dir, const std::string& name,
                             absl::string_view bytes) {
-  const std::string scratch = absl::StrCat(dir, "/", kScratchFile);
-  const UniqueFd fd(open(scratch.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!fd.valid() || !WriteFully(fd.get(), bytes) ||
-      rename(scratch.c_str(), absl::StrCat(dir, "/", name).c_str()) != 0) {
-    return ErrnoStatus(errno, scratch);
-  }
-  return absl::OkStatus();
+  return ReplaceFileContents(absl::StrCat(dir, "/", name), bytes, FileSync::kNone,
+                             {.temporary = absl::StrCat(dir, "/", kScratchFile)});
 }
 
 absl::StatusOr<api::ObjectPtr> ReadCacheFile(const api::ResourceInfo& resource,

@@ -66,7 +66,6 @@ absl::Status ClaimHostDir(const std::string& dir, const std::string& state_dir) 
     claimed = absl::AlreadyExistsError("it holds the logs of another kubelet");
   } else {
     claimed = ReplacePrivateFile(dir + kOwnerFile, state_dir);
-    if (!claimed.ok()) unlink(absl::StrCat(dir, kOwnerFile, ".new").c_str());
   }
   flock(lock.get(), LOCK_UN);  // A forked child may still have the descriptor.
   return claimed;

@@ -20,6 +20,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/list_directory.h"
+#include "base/pending_file.h"
 #include "base/status.h"
 #include "base/sync_directory.h"
 #include "base/unique_fd.h"
@@ -127,19 +128,16 @@ absl::Status CreateVolumeImage(const std::string& dir, int64_t bytes) {
                      " but holds other files, which a new file system would "
                      "hide: move them away"));
   }
-  const std::string fresh = absl::StrCat(dir, "/", kNewVolumeImage);
-  const UniqueFd image(open(fresh.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!image.valid()) return ErrnoStatus(errno, fresh);
-  const absl::Cleanup remove = [&fresh] { unlink(fresh.c_str()); };
+  SKIFF_ASSIGN_OR_RETURN(PendingFile file,
+                         PendingFile::Create(absl::StrCat(dir, "/", kVolumeImage),
+                                             {.temporary = absl::StrCat(dir, "/", kNewVolumeImage),
+                                              .flags = O_RDWR | O_TRUNC}));
+  const UniqueFd& image = file.fd();
   SKIFF_RETURN_IF_ERROR(ReserveImage(image, bytes));
   SKIFF_RETURN_IF_ERROR(RunOnImage({"mke2fs", "-qF", "-text4", "-b4096", "-I256", "-i16384", "-m0",
                                     "-Enodiscard,lazy_itable_init=1,lazy_journal_init=1"},
                                    image));
-  if (fsync(image.get()) != 0 ||
-      rename(fresh.c_str(), absl::StrCat(dir, "/", kVolumeImage).c_str()) != 0) {
-    return ErrnoStatus(errno, fresh);
-  }
-  return SyncDirectory(dir);
+  return file.Commit(FileSync::kFileAndDirectory);
 }
 
 // Opens the loop device that another pod's mount has attached to the image.

@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "base/list_directory.h"
+#include "base/pending_file.h"
 #include "base/sync_directory.h"
 #include "operations/backups/backup_manifest.h"
 #include "runtime/file_tree.h"
@@ -29,14 +30,13 @@ class DirectoryDestination final : public BackupDestination {
         return ErrnoStatus(errno, "create " + dir);
       }
     }
-    const std::string fresh = path + ".new";
-    absl::Status written = WriteSynced(fresh, content);
-    if (written.ok() && rename(fresh.c_str(), path.c_str()) != 0) {
-      written = ErrnoStatus(errno, path);
+    SKIFF_ASSIGN_OR_RETURN(PendingFile file,
+                           PendingFile::Create(path, {.flags = O_WRONLY | O_EXCL}));
+    while (true) {
+      SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, content());
+      if (piece.empty()) return file.Commit(FileSync::kFileAndDirectory);
+      SKIFF_RETURN_IF_ERROR(Annotate(runtime::WriteAllTo(file.fd().get(), piece), path));
     }
-    if (written.ok()) return SyncDirectory(folder);
-    unlink(fresh.c_str());
-    return written;
   }
 
   absl::StatusOr<std::string> Read(const std::string& key, int64_t offset, size_t bytes) override {
@@ -77,17 +77,6 @@ class DirectoryDestination final : public BackupDestination {
   }
 
  private:
-  static absl::Status WriteSynced(const std::string& path, const runtime::ByteSource& content) {
-    const UniqueFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-    if (!file.valid()) return ErrnoStatus(errno, path);
-    while (true) {
-      SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, content());
-      if (piece.empty()) break;
-      SKIFF_RETURN_IF_ERROR(Annotate(runtime::WriteAllTo(file.get(), piece), path));
-    }
-    return fsync(file.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, path);
-  }
-
   const std::string root_;
 };
 

@@ -16,6 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "base/image_reference.h"
 #include "base/paths.h"
+#include "base/pending_file.h"
 #include "base/read_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
@@ -40,14 +41,7 @@ absl::Status MakeDirectory(const std::string& path) {
 
 // Written beside and renamed over, so that a reader or a crash sees the old content or the new.
 absl::Status WriteFile(const std::string& path, absl::string_view content) {
-  const std::string temporary = absl::StrCat(path, ".tmp");
-  UniqueFd fd(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!fd.valid()) return ErrnoStatus(errno, temporary);
-  if (!WriteFully(fd.get(), content) || fdatasync(fd.get()) != 0 ||
-      rename(temporary.c_str(), path.c_str()) != 0) {
-    return ErrnoStatus(errno, path);
-  }
-  return absl::OkStatus();
+  return ReplaceFileContents(path, content, FileSync::kData, {.temporary = path + ".tmp"});
 }
 
 // Held while the directory is changed: another process may load an image into the same store.

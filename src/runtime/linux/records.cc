@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/list_directory.h"
+#include "base/pending_file.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 
@@ -39,10 +40,7 @@ void NoteReadError(const std::string& path, absl::Status* error) {
 }  // namespace
 
 absl::Status WriteRecord(const std::string& path, absl::string_view text) {
-  const std::string temporary = path + ".tmp";
-  const UniqueFd fd(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  SKIFF_RETURN_IF_ERROR(WriteWholeRecord(fd, text, temporary));
-  return rename(temporary.c_str(), path.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, path);
+  return ReplaceFileContents(path, text, FileSync::kNone, {.temporary = path + ".tmp"});
 }
 
 absl::Status WriteNewRecord(const std::string& path, absl::string_view text) {
