@@ -29,9 +29,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "skiff/backups.h"
+#include "skiff/connect.h"
 #include "skiff/extend.h"
 #include "skiff/faults.h"
 #include "skiff/images.h"
+#include "skiff/log.h"
 #include "skiff/members.h"
 #include "skiff/objects.h"
 #include "skiff/sandbox.h"
@@ -55,8 +58,6 @@ enum class RuntimeKind {
 // one instant happens at once. Needs the fake runtime, or one of the host's own. It begins at the
 // same instant whenever a data directory is opened.
 enum class ClockKind { kReal, kVirtual };
-
-enum class LogVerbosity { kSilent, kError, kWarning, kInfo, kDebug };
 
 struct ClusterOptions {
   // Where everything is kept: store, images, running pods. Made if missing. Empty: the store is in
@@ -202,6 +203,9 @@ struct ClusterOptions {
   std::string authentication_config;
   // Pods keep their IPv6 source address outside the cluster, for a range that the network routes.
   bool ipv6_routed = false;
+
+  // Gets the log, whatever `verbosity` is; see skiff/log.h. Null: none.
+  std::shared_ptr<LogReceiver> log = {};
 };
 
 // One series of a metric, for Cluster::PublishMetric.
@@ -348,6 +352,13 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // directory is in use; kPermissionDenied: no rights, for it or (containers) neither root nor user
   // namespaces; each error names the thing and the remedy. Nothing is left behind by a failure.
   static absl::StatusOr<std::unique_ptr<Cluster>> Open(ClusterOptions options);
+  // Connects to a running cluster over HTTPS, and checks the address and the credentials. Calls
+  // then have the rights of the kubeconfig's user, and an empty namespace of an object means
+  // default_namespace(). Close ends only the connection. What needs the cluster's own process, such
+  // as its clock, members and files, is kUnimplemented. kNotFound: there is no kubeconfig.
+  // kInvalidArgument: it is malformed. kUnavailable: no server answers. kPermissionDenied: the
+  // credentials were refused or could not be had.
+  static absl::StatusOr<std::unique_ptr<Cluster>> Connect(const ConnectOptions& options = {});
   // As Close, leaving pods running if there is a data directory.
   ~Cluster() override = default;
 
@@ -579,6 +590,34 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
                                                   const std::string& /*body*/ = "") {
     return absl::UnimplementedError("this cluster has no test control API");
   }
+
+  // Makes a backup now (skiff/backups.h), after one that is under way, and prunes old ones. A backup
+  // that lacks something is a result: check its state. kFailedPrecondition: the option
+  // backup_config is not set. kUnimplemented: the cluster is not embedded in this process.
+  virtual absl::StatusOr<BackupInfo> CreateBackup() {
+    return absl::UnimplementedError("only an embedded cluster can be asked for a backup");
+  }
+
+  // Returns the images that the nodes of this process have: loaded, built or pulled.
+  // kUnimplemented: the cluster is not embedded in this process.
+  virtual absl::StatusOr<std::vector<ImageInfo>> ListImages() {
+    return absl::UnimplementedError("only an embedded cluster lists its images");
+  }
+  // Removes a reference from that list, or all of an image's if given its ID. The files go with the
+  // last one. kNotFound. kFailedPrecondition: a container uses the image. kUnimplemented: as above.
+  virtual absl::Status RemoveImage(const std::string& /*reference*/) {
+    return absl::UnimplementedError("only an embedded cluster removes images");
+  }
+
+  // Sends one request to the Kubernetes API, for whatever has no call of its own. Every response is
+  // a result, whatever its status code; an embedded cluster needs no listener. kInvalidArgument: the
+  // method or the path. kDeadlineExceeded: the response has not ended, as that of a watch does not.
+  virtual absl::StatusOr<ApiResponse> Request(const ApiRequest& /*request*/) {
+    return absl::UnimplementedError("this cluster takes no general requests");
+  }
+
+  // The namespace of a connection's context or pod; "default" for an embedded cluster.
+  virtual std::string default_namespace() const { return "default"; }
 };
 
 }  // namespace skiff

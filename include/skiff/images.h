@@ -8,6 +8,7 @@
 // Threads: plain values. docs/images.md describes caching and limits.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
@@ -88,6 +89,15 @@ struct ContainerImageQuery {
   std::string pod;             // Or KIND/NAME, as in LogQuery.
   std::string container = {};  // Empty: the one that kubectl would choose.
   std::string name = {};       // The image's reference. Empty: one is derived from its content.
+};
+
+// For Cluster::ListImages.
+struct ImageInfo {
+  std::string id;                       // "sha256:HEX" of its configuration.
+  std::vector<std::string> references;  // "docker.io/library/web:v1"; empty if its tags have moved.
+  std::vector<std::string> digests;     // "docker.io/library/web@sha256:HEX".
+  int64_t size_bytes = 0;               // Unpacked; images may share layers.
+  bool pulled = false;                  // All its names came from a registry.
 };
 
 // A pod with this annotation set to "true" keeps its containers' files from its end until it is

@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,7 +21,7 @@ namespace skiff {
 struct JobOutput : JobResult {
   std::string output;  // The log of the last container; empty if it has none.
   std::string out;     // The part of it that went to standard output,
-  std::string err;     // and to standard error.
+  std::string err;     // and to standard error. On another Kubernetes, `out` has both.
   // By path: the content of each output file, and why the other outputs were not returned.
   std::map<std::string, std::string> files;
   std::map<std::string, std::string> file_errors;
@@ -55,9 +56,43 @@ class SKIFF_EXPORT Job {
   ObjectRef ref_;
 };
 
+struct MapOptions {
+  size_t max_in_flight = 8;  // Counts an item from Submit until Next has returned its result.
+  bool ordered = true;       // False: the results come as the Jobs end.
+};
+
+struct MapResult {
+  size_t index = 0;               // Counts the submitted items from 0.
+  absl::StatusOr<JobOutput> job;  // An error if the item has no Job, or its result is unreadable.
+  // Empty if the Job succeeded and `job->out` is whole; otherwise what failed or is missing.
+  std::string error;
+};
+
+// Runs many items as Jobs, a bounded number at a time. A Job is deleted once its result has been
+// read, and destroying the map deletes the others. One thread at a time may use it, and the
+// cluster must outlive it.
+class SKIFF_EXPORT JobMap {
+ public:
+  // Sends no request. kInvalidArgument: `max_in_flight` is 0.
+  static absl::StatusOr<std::unique_ptr<JobMap>> Open(Cluster* cluster,
+                                                      const MapOptions& options = {});
+  virtual ~JobMap() = default;
+
+  virtual bool has_room() const = 0;
+  // Creates the item's Job, with the label skiff.dev/map and by default a `ttl` of one day. An
+  // error of the item becomes its result. If the call itself fails, the item does not count.
+  // kFailedPrecondition: there is no room. kPermissionDenied: the user may not watch Jobs.
+  virtual absl::Status Submit(const RunOptions& item) = 0;
+  // Waits for the next result, and advances a virtual clock. Returns nothing if no item is in
+  // flight. kDeadlineExceeded: the Jobs continue, and the call may be repeated.
+  virtual absl::StatusOr<std::optional<MapResult>> Next(
+      absl::Duration timeout = absl::InfiniteDuration()) = 0;
+};
+
 // Runs a Job for each item that `next` returns, until it returns nothing. At most `max_in_flight`
 // Jobs exist at a time. `on_result` gets each result, or the error of that item, in the order of
 // the items; the Job is deleted before. Blocks, and calls both functions on the caller's thread.
+// Unlike JobMap, it adds no label or TTL, and goes on after any error.
 inline void MapJobs(Cluster* cluster, const std::function<std::optional<RunOptions>()>& next,
                     const std::function<void(absl::StatusOr<JobOutput>)>& on_result,
                     size_t max_in_flight = 8) {

@@ -69,6 +69,7 @@ struct WorkerOptions {
   std::string eviction_hard;  // As ClusterOptions::eviction_hard.
   bool strict = false;        // As ClusterOptions::strict.
   int64_t pod_max_pids = 0;   // As ClusterOptions::pod_max_pids.
+  std::shared_ptr<LogReceiver> log = {};  // As ClusterOptions::log.
 };
 
 class SKIFF_EXPORT Worker {
