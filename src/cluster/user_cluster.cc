@@ -7,7 +7,6 @@
 #include "base/status.h"
 #include "cluster/local_cluster.h"
 #include "sdk/images/image_config.h"
-#include "sdk/jobs/job_result.h"
 #include "sdk/pods/workload_pods.h"
 #include "sdk/sandboxes/pod_sandbox.h"
 #include "sdk/transport/user_client.h"
@@ -46,15 +45,6 @@ class LocalCluster::Acting final
     return Enter([&](State& state) -> absl::Status {
       SKIFF_RETURN_IF_ERROR(state.AuthorizeWait(object, timeout));
       return Explained(state.cluster->objects_->Wait(object, condition, timeout), object, timeout);
-    });
-  }
-  absl::StatusOr<JobResult> WaitJob(const ObjectRef& job, absl::Duration timeout) override {
-    return Enter([&](State& state) -> absl::StatusOr<JobResult> {
-      SKIFF_RETURN_IF_ERROR(state.AuthorizeWait(job, timeout));
-      SKIFF_RETURN_IF_ERROR(state.Authorize("list", {"pods", job.name_space, ""}));
-      auto result = sdk::WaitForJob(*state.cluster->objects_, job, timeout);
-      if (!result.ok()) return Explained(result.status(), job, timeout);
-      return result;
     });
   }
   absl::StatusOr<std::unique_ptr<Subscription>> Watch(
@@ -315,6 +305,11 @@ class LocalCluster::Acting final
       return call({cluster.options_, state.objects, &state.client, cluster.AllNodes(),
                    cluster.front_.get(), cluster.streams_, cluster.Target()});
     });
+  }
+
+  // WorkloadCalls calls this only inside WithParts, where the cluster exists.
+  absl::Status Told(absl::Status status) const override {
+    return state_->cluster->Told(std::move(status));
   }
 
   absl::Status Denied(const char* action) const {

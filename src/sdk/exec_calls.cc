@@ -1,10 +1,9 @@
 // Exec without HTTP: straight to the kubelet of the pod's node.
 #include "absl/strings/str_cat.h"
-#include "apiserver/http/pod_host.h"
 #include "base/callback.h"
-#include "base/mutex.h"
 #include "base/status.h"
 #include "loops/await.h"
+#include "sdk/pods/exec_wait.h"
 #include "sdk/pods/workload_pods.h"
 #include "sdk/workload_calls.h"
 
@@ -39,10 +38,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> OpenExecStream(Objects& objects,
                          FindTargetPod(objects, query.name_space, query.pod, query.container));
   const auto& pod = found->As<corev1::Pod>();
   const std::string& name = pod.metadata().name();
-  const std::string container = query.container.empty() ? DefaultContainerOf(pod) : query.container;
-  if (!apiserver::http::ContainerOf(pod, container).ok()) {
-    return absl::NotFoundError(absl::StrCat("pod ", name, " has no container ", container));
-  }
+  SKIFF_ASSIGN_OR_RETURN(const std::string container, ChooseContainer(pod, query.container));
   const absl::Status not_running = absl::FailedPreconditionError(
       absl::StrCat("cannot exec: container ", container, " of pod ", name, " is not running"));
   if (pod.spec().node_name().empty()) return not_running;
@@ -108,29 +104,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> WorkloadCalls::StartExec(
 }
 
 absl::StatusOr<ExecResult> WorkloadCalls::Exec(const ExecQuery& query, absl::Duration timeout) {
-  Mutex mutex;
-  CondVar changed;
-  std::optional<absl::Status> ended;
-  ExecResult result;
-  SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<Subscription> running,
-                         StartExec(
-                             query,
-                             [&](bool is_stderr, const std::string& data) {
-                               (is_stderr ? result.err : result.out) += data;
-                             },
-                             [&](const absl::StatusOr<int>& exit_code) {
-                               MutexLock lock(&mutex);
-                               result.exit_code = exit_code.value_or(0);
-                               ended = exit_code.status();
-                               changed.NotifyAll();
-                             }));
-  MutexLock lock(&mutex);
-  if (!changed.AwaitFor(&mutex, timeout, [&] { return ended.has_value(); })) {
-    return absl::DeadlineExceededError(
-        absl::StrCat("timed out waiting for ", query.command[0], " in ", query.pod));
-  }
-  SKIFF_RETURN_IF_ERROR(*ended);
-  return result;
+  return AwaitItem(*WaitForExec(this, query, timeout, /*read_pod=*/false));
 }
 
 }  // namespace skiff::sdk

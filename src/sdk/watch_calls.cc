@@ -1,7 +1,6 @@
 // Waits, watches and logs, for every transport.
 #include "base/notification.h"
 #include "base/status.h"
-#include "sdk/jobs/job_result.h"
 #include "sdk/objects/subscription.h"
 #include "sdk/pods/log_stream.h"
 #include "sdk/workload_calls.h"
@@ -64,14 +63,6 @@ absl::StatusOr<std::string> WorkloadCalls::Logs(const LogQuery& query) {
     state.ended.WaitForNotification();
     SKIFF_RETURN_IF_ERROR(state.status);
     return std::move(state.data);
-  });
-}
-
-absl::StatusOr<JobResult> WorkloadCalls::WaitJob(const ObjectRef& job, absl::Duration timeout) {
-  return With([&](const OpenParts& parts) -> absl::StatusOr<JobResult> {
-    auto result = WaitForJob(parts.objects, job, timeout);
-    if (!result.ok()) return Told(Explained(result.status(), job, timeout));
-    return result;
   });
 }
 

@@ -1,30 +1,23 @@
 #include "sdk/workload_calls.h"
 
-#include <algorithm>
-#include <atomic>
-
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "api/codec.h"
 #include "api/custom_kind.h"
 #include "api/patch.h"
 #include "api/scale.h"
-#include "base/clock.h"
 #include "base/status.h"
-#include "client/run_protocol.h"
 #include "k8s.io/api/autoscaling/v1/generated.pb.h"
 #include "loops/await.h"
 #include "sdk/jobs/job_manifest.h"
-#include "sdk/jobs/job_result.h"
-#include "sdk/jobs/run_plan.h"
+#include "sdk/jobs/job_submit.h"
+#include "sdk/jobs/job_wait.h"
 #include "sdk/pods/workload_pods.h"
+#include "sdk/queues/read_report.h"
 #include "skiff/jobs.h"
 
 namespace skiff::sdk {
 namespace {
-
-constexpr absl::Duration kLongestVirtualWait = absl::Hours(30 * 24);
 
 absl::StatusOr<std::string> PatchedJson(const api::Object& live, const std::string& patch,
                                         PatchType type) {
@@ -68,28 +61,6 @@ absl::StatusOr<std::string> PatchObject(Objects& objects, const ObjectRef& objec
   }
 }
 
-absl::Status StoreInputsAndStart(Objects& objects, const RunPlan& plan, const ObjectRef& job,
-                                 const std::string& uid) {
-  for (const std::string& secret : plan.secrets) {
-    const std::string manifest =
-        absl::StrReplaceAll(secret, {{kJobNamePlaceholder, job.name}, {kJobUidPlaceholder, uid}});
-    const absl::Status stored = objects.Create(manifest, job.name_space).status();
-    if (absl::IsAlreadyExists(stored)) continue;
-    SKIFF_RETURN_IF_ERROR(Annotate(stored, "cannot store the inputs of the Job"));
-  }
-  return PatchObject(objects, job, plan.start_patch, PatchType::kMerge).status();
-}
-
-// Completes an existing Job whose creator died while it sent the same request.
-absl::Status ResumeUpload(Objects& objects, const RunPlan& plan, const ObjectRef& ref) {
-  const auto job = objects.Get(ref);
-  if (!job.ok() || plan.secrets.empty()) return absl::OkStatus();
-  const metav1::ObjectMeta& meta = (*job)->meta();
-  const auto id = meta.annotations().find(client::kRunUploadingAnnotation);
-  if (id == meta.annotations().end() || id->second != plan.upload_id) return absl::OkStatus();
-  return StoreInputsAndStart(objects, plan, ref, meta.uid());
-}
-
 }  // namespace
 
 absl::StatusOr<std::string> WorkloadCalls::Patch(const ObjectRef& object, const std::string& patch,
@@ -128,24 +99,9 @@ absl::Status WorkloadCalls::Scale(const ObjectRef& object, int32_t replicas) {
 }
 
 absl::StatusOr<Job> WorkloadCalls::Run(const RunOptions& options) {
-  std::string name;
-  SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) -> absl::Status {
-    SKIFF_ASSIGN_OR_RETURN(const RunPlan plan, PlanRun(options, parts.target));
-    const auto stored = parts.objects.Create(plan.job, options.name_space);
-    if (absl::IsAlreadyExists(stored.status())) {
-      SKIFF_RETURN_IF_ERROR(
-          ResumeUpload(parts.objects, plan, {"jobs.batch", options.name_space, options.name}));
-    }
-    SKIFF_RETURN_IF_ERROR(stored.status());
-    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue job, api::JsonValue::Parse(*stored));
-    name = MetadataText(job, "name");
-    if (plan.secrets.empty()) return absl::OkStatus();
-    const ObjectRef ref{"jobs.batch", MetadataText(job, "namespace"), name};
-    absl::Status started = StoreInputsAndStart(parts.objects, plan, ref, MetadataText(job, "uid"));
-    if (!started.ok()) parts.objects.Delete(ref, std::nullopt).IgnoreError();
-    return started;
-  }));
-  return Job(this, std::move(name), options.name_space);
+  SKIFF_ASSIGN_OR_RETURN(const SubmittedJob job,
+                         OnLargeStack([&] { return SubmitRun(this, options); }));
+  return Job(this, job.ref.name, options.name_space);
 }
 
 absl::StatusOr<std::string> WorkloadCalls::StartJob(const std::string& manifest,
@@ -160,58 +116,44 @@ absl::StatusOr<std::string> WorkloadCalls::StartJob(const std::string& manifest,
 }
 
 absl::StatusOr<JobResult> WorkloadCalls::FinishJob(const ObjectRef& job, absl::Duration timeout) {
-  bool virtual_clock = false;
-  SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) {
-    virtual_clock = parts.options.clock == ClockKind::kVirtual;
+  return AwaitJob(this, job, {.timeout = timeout, .advance_clock = true});
+}
+
+absl::StatusOr<JobResult> WorkloadCalls::WaitJob(const ObjectRef& job, absl::Duration timeout) {
+  return AwaitJob(this, job, {.timeout = timeout, .explain = timeout > absl::ZeroDuration()});
+}
+
+absl::StatusOr<ClusterTraits> WorkloadCalls::Traits() {
+  return With([](const OpenParts& parts) -> absl::StatusOr<ClusterTraits> {
+    return ClusterTraits{.foreign = parts.target == RunTarget::kKubernetes,
+                         .simulated = parts.target == RunTarget::kSimulated,
+                         .virtual_clock = parts.options.clock == ClockKind::kVirtual};
+  });
+}
+
+absl::Status WorkloadCalls::EnterObjects(absl::FunctionRef<void(Objects&)> call) {
+  return WithParts([&](const OpenParts& parts) {
+    call(parts.objects);
     return absl::OkStatus();
-  }));
-  auto result = WaitJob(job, virtual_clock ? absl::ZeroDuration() : timeout);
-  if (!absl::IsDeadlineExceeded(result.status())) return result;
-  if (timeout <= absl::ZeroDuration()) {
-    return WithCauses(result.status(), job, /*clock_was_still=*/true);
-  }
-  return virtual_clock ? AdvanceUntilJobEnds(job, timeout) : result;
+  });
 }
 
-absl::StatusOr<JobResult> WorkloadCalls::AdvanceUntilJobEnds(const ObjectRef& job,
-                                                             absl::Duration timeout) {
-  const absl::Duration end = SystemClock().Monotonic() + timeout;
-  // With ttlSecondsAfterFinished a Job may end and be deleted within one step.
-  std::atomic<bool> existed = false;
-  std::atomic<bool> deleted = false;
-  std::string last_state;  // Written once, before `deleted` is set.
-  const auto on_event = [&](skiff::WatchEvent event) {
-    existed = true;
-    if (event.type != skiff::WatchEvent::Type::kDeleted || deleted) return;
-    last_state = std::move(event.object_json);
-    deleted = true;
-  };
-  const ListQuery query{job.kind, job.name_space.empty() ? "default" : job.name_space, "",
-                        "metadata.name=" + job.name};
-  SKIFF_ASSIGN_OR_RETURN(const auto watch, Watch(query, on_event, [](const absl::Status&) {}));
-  for (absl::Duration advanced;;) {
-    // Growing steps keep long Jobs cheap, and pass the end of a Job by a sixteenth at most.
-    const absl::Duration step = std::clamp(advanced / 16, absl::Milliseconds(100), absl::Hours(1));
-    SKIFF_RETURN_IF_ERROR(Advance(step));
-    advanced += step;
-    auto result = WaitJob(job, absl::ZeroDuration());
-    if (deleted) return ResultOfDeletedJob(last_state);
-    const bool event_is_due = existed && absl::IsNotFound(result.status());
-    if (!event_is_due && !absl::IsDeadlineExceeded(result.status())) return result;
-    if (advanced >= kLongestVirtualWait || SystemClock().Monotonic() >= end) {
-      return WithCauses(result.status(), job, /*clock_was_still=*/false);
-    }
-  }
+absl::Status WorkloadCalls::PatchByUpdate(const ObjectRef& object, const std::string& patch) {
+  return WorkloadCalls::Patch(object, patch, PatchType::kMerge).status();
 }
 
-absl::StatusOr<JobResult> WorkloadCalls::ResultOfDeletedJob(const std::string& json) {
-  SKIFF_ASSIGN_OR_RETURN(api::MessagePtr message, api::DecodeAnyJson(json));
-  const api::ObjectPtr job = api::Object::Make(std::move(message));
-  absl::StatusOr<JobResult> result;
-  SKIFF_RETURN_IF_ERROR(WithParts([&](const OpenParts& parts) {
-    return (result = ResultOfLastState(parts.objects, job)).status();
-  }));
-  return result;
+absl::StatusOr<api::JsonValue> WorkloadCalls::QueueReport(const std::string& name_space,
+                                                          const std::string& queue,
+                                                          const std::string& job) {
+  return UseObjects(
+      [&](Objects& objects) { return ReadQueueReport(objects, name_space, queue, job); });
+}
+
+absl::Status WorkloadCalls::ExplainTimeout(const std::string& message, const ObjectRef& object,
+                                           bool clock_was_still) {
+  return WithParts([&](const OpenParts&) {
+    return Told(WithCauses(absl::DeadlineExceededError(message), object, clock_was_still));
+  });
 }
 
 absl::Status WorkloadCalls::Explained(absl::Status status, const ObjectRef& object,
@@ -231,10 +173,15 @@ absl::Status WorkloadCalls::WithCauses(absl::Status status, const ObjectRef& obj
     const ClusterOptions& options = parts.options;
     const bool only_annotations = !options.auto_complete && options.pod_rules.empty();
     const std::string cause = ExplainPods(
-        parts.objects, object, options.runtime == RuntimeKind::kFake && only_annotations);
+        parts.objects, object, options.runtime == RuntimeKind::kFake && only_annotations,
+        [this](const std::string& name_space, const std::string& queue, const std::string& job) {
+          return QueueReport(name_space, queue, job);
+        });
     if (!cause.empty()) append(cause);
-    if (options.clock == ClockKind::kVirtual && !options.auto_advance && clock_was_still) {
-      append("the virtual clock stands still until it is advanced");
+    if (options.clock == ClockKind::kVirtual) {
+      append(clock_was_still && !options.auto_advance
+                 ? "the virtual clock stands still until it is advanced"
+                 : "the virtual clock was advanced");
     }
     return absl::OkStatus();
   }).IgnoreError();

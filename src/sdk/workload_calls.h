@@ -9,15 +9,12 @@
 #include "sdk/jobs/run_plan.h"
 #include "sdk/objects/objects.h"
 #include "sdk/objects/open_streams.h"
+#include "sdk/waits/cluster_access.h"
 #include "skiff/cluster.h"
-
-namespace skiff {
-class Queue;
-}
 
 namespace skiff::sdk {
 
-class WorkloadCalls : public Cluster {
+class WorkloadCalls : public ClusterAccess {
  public:
   absl::Status Wait(const ObjectRef& object, const std::string& condition,
                     absl::Duration timeout) override;
@@ -41,6 +38,14 @@ class WorkloadCalls : public Cluster {
   absl::StatusOr<std::string> StartJob(const std::string& manifest,
                                        const std::string& name_space) override;
   absl::StatusOr<JobResult> FinishJob(const ObjectRef& job, absl::Duration timeout) override;
+
+  absl::StatusOr<ClusterTraits> Traits() override;
+  absl::Status ExplainTimeout(const std::string& message, const ObjectRef& object,
+                              bool clock_was_still) override;
+  absl::Status PatchByUpdate(const ObjectRef& object, const std::string& patch) override;
+  absl::StatusOr<api::JsonValue> QueueReport(const std::string& name_space,
+                                             const std::string& queue,
+                                             const std::string& job) override;
 
  protected:
   struct OpenParts {
@@ -75,11 +80,8 @@ class WorkloadCalls : public Cluster {
   absl::Status Explained(absl::Status status, const ObjectRef& object, absl::Duration timeout);
 
  private:
-  friend class skiff::Queue;
-
+  absl::Status EnterObjects(absl::FunctionRef<void(Objects&)> call) override;
   absl::Status WithCauses(absl::Status status, const ObjectRef& object, bool clock_was_still);
-  absl::StatusOr<JobResult> AdvanceUntilJobEnds(const ObjectRef& job, absl::Duration timeout);
-  absl::StatusOr<JobResult> ResultOfDeletedJob(const std::string& json);
 };
 
 }  // namespace skiff::sdk

@@ -7,9 +7,6 @@
 namespace skiff::sdk {
 namespace {
 
-// A client sets this when it stops a Job on a cluster whose kubelets wait for an image for ever.
-constexpr char kImageErrorAnnotation[] = "skiff.dev/image-error";
-
 struct FailureCause {
   std::string name;
   std::string message;

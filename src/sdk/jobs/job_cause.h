@@ -9,6 +9,9 @@
 
 namespace skiff::sdk {
 
+// A client sets this when it stops a Job on a cluster whose kubelets wait for an image for ever.
+inline constexpr char kImageErrorAnnotation[] = "skiff.dev/image-error";
+
 // Sets `result->cause` from `result->reason` and `last_pod`, the newest pod that did not succeed,
 // or null. For a Job of `run` it also replaces a message that only speaks of the back-off limit.
 void ExplainJobFailure(const batchv1::Job& job, const corev1::Pod* last_pod, JobResult* result);

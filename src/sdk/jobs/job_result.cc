@@ -1,7 +1,6 @@
 #include "sdk/jobs/job_result.h"
 
 #include <algorithm>
-#include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -10,24 +9,13 @@
 #include "sdk/pods/workload_pods.h"
 
 namespace skiff::sdk {
-namespace {
-
-const batchv1::JobCondition* Terminal(const batchv1::Job& job) {
-  for (const batchv1::JobCondition& condition : job.status().conditions()) {
-    const bool ends = condition.type() == "Complete" || condition.type() == "Failed";
-    if (ends && condition.status() == "True") return &condition;
-  }
-  return nullptr;
-}
 
 absl::Status DeletedBeforeItEnded(const std::string& name) {
   return absl::NotFoundError(absl::StrCat("jobs.batch \"", name, "\" was deleted before it ended"));
 }
 
-}  // namespace
-
 absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectPtr& job) {
-  const batchv1::JobCondition* end = Terminal(job->As<batchv1::Job>());
+  const batchv1::JobCondition* end = EndConditionOf(job->As<batchv1::Job>());
   if (end == nullptr) return DeletedBeforeItEnded(job->meta().name());
   JobResult result;
   result.succeeded = end->type() == "Complete";
@@ -64,28 +52,6 @@ absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectP
   }
   ExplainJobFailure(job->As<batchv1::Job>(), last_failed, &result);
   return result;
-}
-
-absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
-                                     absl::Duration timeout) {
-  constexpr char kAwaited[] = "the job to complete or fail";
-  bool existed = false;
-  // The state that ended the wait is kept, because the job may be removed as soon as it has ended.
-  api::ObjectPtr ended;
-  const auto has_ended = [&](const api::Object& object) {
-    existed = true;
-    if (Terminal(object.As<batchv1::Job>()) == nullptr) return false;
-    ended = api::Object::Make(std::make_unique<batchv1::Job>(object.As<batchv1::Job>()));
-    return true;
-  };
-  const absl::Status status = objects.WaitUntil(job, has_ended, kAwaited, timeout);
-  if (existed && absl::IsNotFound(status)) return DeletedBeforeItEnded(job.name);
-  if (existed && absl::IsDeadlineExceeded(status)) {
-    return absl::DeadlineExceededError(
-        absl::StrCat("timed out waiting for ", kAwaited, " on jobs.batch/", job.name));
-  }
-  SKIFF_RETURN_IF_ERROR(status);
-  return ResultOfLastState(objects, ended);
 }
 
 }  // namespace skiff::sdk

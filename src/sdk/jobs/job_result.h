@@ -14,8 +14,10 @@ inline constexpr char kCancelledAnnotation[] = "skiff.dev/cancelled";
 // Returns the result of a Job that has ended or was deleted. kNotFound: the Job never ended.
 absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectPtr& job);
 
-// Waits until the job is Complete or Failed, both of which are results. kDeadlineExceeded.
-absl::StatusOr<JobResult> WaitForJob(Objects& objects, const ObjectRef& job,
-                                     absl::Duration timeout);
+absl::Status DeletedBeforeItEnded(const std::string& name);
+
+inline ObjectRef RefOfJob(const api::Object& job) {
+  return {"jobs.batch", job.meta().namespace_(), job.meta().name()};
+}
 
 }  // namespace skiff::sdk

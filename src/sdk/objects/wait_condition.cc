@@ -186,6 +186,7 @@ std::string WaitCondition::Describe(const JsonValue& object) const {
     case Kind::kCondition: {
       const JsonValue* condition = FindCondition(object, name_);
       if (condition == nullptr) return absl::StrCat("it has no condition ", name_);
+      if (IsStale(object)) return "its controller has not seen the latest generation";
       return absl::StrCat("condition ", name_, " is \"", Member(*condition, "status"),
                           "\": ", Member(*condition, "reason"), " ", Member(*condition, "message"));
     }

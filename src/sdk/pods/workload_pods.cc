@@ -12,55 +12,14 @@
 #include "apiserver/http/pod_host.h"
 #include "base/status.h"
 #include "client/queue_report.h"
-#include "sdk/queues/read_report.h"
 
 namespace skiff::sdk {
 namespace {
 
 constexpr size_t kPodsExplained = 3;
 
-// The label selector of a workload or a Service; empty if it has none.
-std::string PodSelectorOf(const api::Object& owner) {
-  const api::JsonValue json = api::JsonValue::Parse(*owner.Json()).value_or(api::JsonValue());
-  const api::JsonValue* spec = json.Find("spec");
-  const api::JsonValue* selector = spec == nullptr ? nullptr : spec->Find("selector");
-  if (selector == nullptr) return "";
-  const api::JsonValue* labels = selector->Find("matchLabels");
-  const api::JsonValue* expressions = selector->Find("matchExpressions");
-  if (labels == nullptr && expressions == nullptr) labels = selector;
-  std::vector<std::string> terms;
-  if (labels != nullptr) {
-    for (const auto& [key, value] : labels->entries()) terms.push_back(key + "=" + value.text());
-  }
-  if (expressions == nullptr) return absl::StrJoin(terms, ",");
-  for (const api::JsonValue& term : expressions->items()) {
-    const std::string& op = term.TextOf("operator");
-    const api::JsonValue* values = term.Find("values");
-    if (values == nullptr || values->items().empty()) {
-      terms.push_back((op == "Exists" ? "" : "!") + term.TextOf("key"));
-      continue;
-    }
-    const auto text = [](std::string* out, const api::JsonValue& value) { *out += value.text(); };
-    terms.push_back(absl::StrCat(term.TextOf("key"), " ", absl::AsciiStrToLower(op), " (",
-                                 absl::StrJoin(values->items(), ",", text), ")"));
-  }
-  return absl::StrJoin(terms, ",");
-}
-
 bool PodHasEnded(const corev1::Pod& pod) {
   return pod.status().phase() == "Succeeded" || pod.status().phase() == "Failed";
-}
-
-bool ContainerHasStarted(const corev1::Pod& pod, const std::string& container) {
-  if (PodHasEnded(pod)) return true;
-  const std::string name = container.empty() ? DefaultContainerOf(pod) : container;
-  const auto started = [&name](const corev1::ContainerStatus& status) {
-    return status.name() == name &&
-           (status.state().has_running() || status.state().has_terminated() ||
-            status.last_state().has_terminated());
-  };
-  return absl::c_any_of(pod.status().init_container_statuses(), started) ||
-         absl::c_any_of(pod.status().container_statuses(), started);
 }
 
 std::string ReasonAndMessage(const std::string& reason, const std::string& message) {
@@ -137,17 +96,68 @@ std::string ExplainOnePod(Objects& objects, const corev1::Pod& pod, bool never_e
   return text;
 }
 
-std::string ExplainSuspension(Objects& objects, const metav1::ObjectMeta& job) {
+std::string ExplainSuspension(QueueReader read_queue, const metav1::ObjectMeta& job) {
   const std::string queue = client::QueueOfJob(job);
   if (queue.empty()) return "the Job is suspended";
   std::string text = absl::StrCat("the Job is suspended and waits in queue \"", queue, "\"");
-  const auto report = ReadQueueReport(objects, job.namespace_(), queue, job.name());
-  if (report.ok()) return ReasonAndMessage(text, report->TextOf("reason"));
-  if (absl::IsNotFound(report.status())) absl::StrAppend(&text, ": ", report.status().message());
-  return text;
+  const auto report = read_queue(job.namespace_(), queue, job.name());
+  if (report.ok()) {
+    // An older server reports only the position.
+    const bool has_reason = report->Find("reason") != nullptr;
+    return ReasonAndMessage(text, has_reason ? report->TextOf("reason")
+                                             : "it is at position " + report->TextOf("position"));
+  }
+  return absl::StrCat(text, ": ", report.status().message());
 }
 
 }  // namespace
+
+std::string PodSelectorOf(const api::Object& owner) {
+  const api::JsonValue json = api::JsonValue::Parse(*owner.Json()).value_or(api::JsonValue());
+  const api::JsonValue* spec = json.Find("spec");
+  const api::JsonValue* selector = spec == nullptr ? nullptr : spec->Find("selector");
+  if (selector == nullptr) return "";
+  const api::JsonValue* labels = selector->Find("matchLabels");
+  const api::JsonValue* expressions = selector->Find("matchExpressions");
+  if (labels == nullptr && expressions == nullptr) labels = selector;
+  std::vector<std::string> terms;
+  if (labels != nullptr) {
+    for (const auto& [key, value] : labels->entries()) terms.push_back(key + "=" + value.text());
+  }
+  if (expressions == nullptr) return absl::StrJoin(terms, ",");
+  for (const api::JsonValue& term : expressions->items()) {
+    const std::string& op = term.TextOf("operator");
+    const api::JsonValue* values = term.Find("values");
+    if (values == nullptr || values->items().empty()) {
+      terms.push_back((op == "Exists" ? "" : "!") + term.TextOf("key"));
+      continue;
+    }
+    const auto text = [](std::string* out, const api::JsonValue& value) { *out += value.text(); };
+    terms.push_back(absl::StrCat(term.TextOf("key"), " ", absl::AsciiStrToLower(op), " (",
+                                 absl::StrJoin(values->items(), ",", text), ")"));
+  }
+  return absl::StrJoin(terms, ",");
+}
+
+bool ContainerHasStarted(const corev1::Pod& pod, const std::string& container) {
+  if (PodHasEnded(pod)) return true;
+  const std::string name = container.empty() ? DefaultContainerOf(pod) : container;
+  const auto started = [&name](const corev1::ContainerStatus& status) {
+    return status.name() == name &&
+           (status.state().has_running() || status.state().has_terminated() ||
+            status.last_state().has_terminated());
+  };
+  return absl::c_any_of(pod.status().init_container_statuses(), started) ||
+         absl::c_any_of(pod.status().container_statuses(), started);
+}
+
+const batchv1::JobCondition* EndConditionOf(const batchv1::Job& job) {
+  for (const batchv1::JobCondition& condition : job.status().conditions()) {
+    const bool ends = condition.type() == "Complete" || condition.type() == "Failed";
+    if (ends && condition.status() == "True") return &condition;
+  }
+  return nullptr;
+}
 
 absl::StatusOr<std::vector<api::ObjectPtr>> PodsOfWorkload(Objects& objects,
                                                            const api::ObjectPtr& owner) {
@@ -181,12 +191,8 @@ absl::StatusOr<api::ObjectPtr> FindTargetPod(Objects& objects, const std::string
     return ContainerHasStarted(pod->As<corev1::Pod>(), container);
   });
   const api::ObjectPtr& chosen = started != pods->rend() ? *started : pods->back();
-  if (container.empty() ||
-      apiserver::http::ContainerOf(chosen->As<corev1::Pod>(), container).ok()) {
-    return chosen;
-  }
-  return absl::NotFoundError(
-      absl::StrCat("pod ", chosen->meta().name(), " has no container ", container));
+  SKIFF_RETURN_IF_ERROR(ChooseContainer(chosen->As<corev1::Pod>(), container).status());
+  return chosen;
 }
 
 std::string LastWarningAboutPodsOf(Objects& objects, const metav1::ObjectMeta& job) {
@@ -203,18 +209,27 @@ std::string LastWarningAboutPodsOf(Objects& objects, const metav1::ObjectMeta& j
 std::string DefaultContainerOf(const corev1::Pod& pod) {
   const auto& annotations = pod.metadata().annotations();
   const auto named = annotations.find("kubectl.kubernetes.io/default-container");
-  for (const corev1::Container& container : pod.spec().containers()) {
-    if (named != annotations.end() && container.name() == named->second) return container.name();
+  if (named != annotations.end() && !named->second.empty() &&
+      apiserver::http::ContainerOf(pod, named->second).ok()) {
+    return named->second;
   }
   return pod.spec().containers(0).name();
 }
 
-std::string ExplainPods(Objects& objects, const ObjectRef& subject, bool simulated) {
+absl::StatusOr<std::string> ChooseContainer(const corev1::Pod& pod, const std::string& wanted) {
+  if (wanted.empty()) return DefaultContainerOf(pod);
+  if (apiserver::http::ContainerOf(pod, wanted).ok()) return wanted;
+  return absl::NotFoundError(
+      absl::StrCat("pod ", pod.metadata().name(), " has no container ", wanted));
+}
+
+std::string ExplainPods(Objects& objects, const ObjectRef& subject, bool simulated,
+                        QueueReader read_queue) {
   const auto found = objects.Get(subject);
   if (!found.ok()) return "";
   const bool is_job = (*found)->message().GetDescriptor() == batchv1::Job::descriptor();
   if (is_job && (*found)->As<batchv1::Job>().spec().suspend()) {
-    return ExplainSuspension(objects, (*found)->meta());
+    return ExplainSuspension(read_queue, (*found)->meta());
   }
   auto pods = PodsOfWorkload(objects, *found).value_or(std::vector<api::ObjectPtr>());
   std::erase_if(pods,

@@ -4,8 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "client/queue_report.h"
-#include "sdk/queues/read_report.h"
-#include "sdk/workload_calls.h"
+#include "sdk/waits/cluster_access.h"
 #include "skiff/queue.h"
 
 namespace skiff {
@@ -27,6 +26,8 @@ std::map<std::string, std::string> QueueAmountsOf(const api::JsonValue& amounts)
 
 absl::Status Queue::Define(const QueueLimits& limits) const {
   SKIFF_RETURN_IF_ERROR(client::CheckQueueName(name_));
+  SKIFF_ASSIGN_OR_RETURN(sdk::ClusterAccess* const access, sdk::ClusterAccess::Of(cluster_));
+  SKIFF_RETURN_IF_ERROR(access->CheckHasQueues(name_space_.empty() ? "default" : name_space_));
   const std::string resources = absl::StrJoin(limits.resources, ",", absl::PairFormatter("="));
   const std::string manifest = absl::StrCat(
       R"({"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":")", client::kQueueNamePrefix,
@@ -38,15 +39,10 @@ absl::Status Queue::Define(const QueueLimits& limits) const {
 
 absl::StatusOr<std::string> Queue::StatusJson(const std::string& job) const {
   SKIFF_RETURN_IF_ERROR(client::CheckQueueName(name_));
-  // The objects themselves, because encoding thousands of Jobs as JSON would be slow.
-  auto* const calls = dynamic_cast<sdk::WorkloadCalls*>(cluster_);
-  if (calls == nullptr) return absl::InvalidArgumentError("a queue needs an open cluster");
-  const std::string home = name_space_.empty() ? "default" : name_space_;
-  api::JsonValue report;
-  SKIFF_RETURN_IF_ERROR(calls->WithParts([&](const auto& parts) -> absl::Status {
-    SKIFF_ASSIGN_OR_RETURN(report, sdk::ReadQueueReport(parts.objects, home, name_, job));
-    return absl::OkStatus();
-  }));
+  SKIFF_ASSIGN_OR_RETURN(sdk::ClusterAccess* const access, sdk::ClusterAccess::Of(cluster_));
+  SKIFF_ASSIGN_OR_RETURN(
+      const api::JsonValue report,
+      access->QueueReport(name_space_.empty() ? "default" : name_space_, name_, job));
   return report.ToString();
 }
 

@@ -1,0 +1,69 @@
+#include "sdk/jobs/job_report.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "base/status.h"
+#include "sdk/jobs/job_outputs.h"
+
+namespace skiff::sdk {
+namespace {
+
+absl::Status ReadLastContainerLog(Cluster* cluster, const std::string& name_space,
+                                  JobReport* done) {
+  const ContainerResult* last = LastContainerOf(*done);
+  if (last == nullptr) return absl::NotFoundError("the pod was deleted, or never started");
+  LogQuery query;
+  query.name_space = name_space;
+  query.pod = last->pod;
+  query.container = last->container;
+  SKIFF_ASSIGN_OR_RETURN(done->output, cluster->Logs(query));
+  if (!done->streams_merged) {
+    query.omit_stdout = true;
+    SKIFF_ASSIGN_OR_RETURN(done->err, cluster->Logs(query));
+    std::swap(query.omit_stdout, query.omit_stderr);
+  }
+  SKIFF_ASSIGN_OR_RETURN(done->out, done->err.empty() ? done->output : cluster->Logs(query));
+  // The kubelet puts a line for each loss before stderr, and none into the combined log.
+  const size_t apart = done->out.size() + done->err.size();
+  if (apart < done->output.size()) return absl::NotFoundError("it was removed while it was read");
+  if (apart > done->output.size()) {
+    done->log_error = absl::StrReplaceAll(done->err.substr(0, apart - done->output.size() - 1),
+                                          {{"skiff: ", ""}, {"\n", "; "}});
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status ReadReportFiles(ClusterAccess* cluster, const ObjectRef& job, JobReport* report) {
+  SKIFF_ASSIGN_OR_RETURN(const ClusterTraits traits, cluster->Traits());
+  report->streams_merged = traits.foreign;
+  return traits.foreign ? absl::OkStatus() : ReadJobOutputs(cluster, job, report);
+}
+
+absl::Status ReadReportLog(Cluster* cluster, const ObjectRef& job, JobReport* report) {
+  absl::Status read = ReadLastContainerLog(cluster, job.name_space, report);
+  if (!absl::IsNotFound(read) && !absl::IsFailedPrecondition(read)) return read;
+  report->log_error = absl::StrCat("the log is not available: ", read.message());
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ReadLogSoFar(Cluster* cluster, const ObjectRef& job,
+                                         const std::string& container, int64_t offset_bytes) {
+  SKIFF_RETURN_IF_ERROR(cluster->Get(job).status());
+  LogQuery query;
+  query.name_space = job.name_space;
+  query.pod = job.kind + "/" + job.name;
+  query.container = container;
+  query.offset_bytes = offset_bytes;
+  auto logs = cluster->Logs(query);
+  if (absl::IsFailedPrecondition(logs.status())) return "";  // The container has not started.
+  if (!absl::IsNotFound(logs.status())) return logs;
+  if (container.empty()) return "";
+  // An unknown container is an error, but a Job without a pod has an empty log.
+  query.container.clear();
+  query.tail_lines = 0;
+  return absl::IsNotFound(cluster->Logs(query).status()) ? "" : logs;
+}
+
+}  // namespace skiff::sdk

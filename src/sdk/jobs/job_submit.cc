@@ -1,0 +1,68 @@
+#include "sdk/jobs/job_submit.h"
+
+#include "absl/strings/str_replace.h"
+#include "base/status.h"
+#include "client/run_protocol.h"
+
+namespace skiff::sdk {
+namespace {
+
+absl::Status StoreInputsAndStart(ClusterAccess* cluster, const RunPlan& plan,
+                                 const SubmittedJob& job) {
+  for (const std::string& secret : plan.secrets) {
+    const std::string manifest = absl::StrReplaceAll(
+        secret, {{kJobNamePlaceholder, job.ref.name}, {kJobUidPlaceholder, job.uid}});
+    const absl::Status stored = cluster->Create(manifest, job.ref.name_space).status();
+    if (absl::IsAlreadyExists(stored)) continue;
+    SKIFF_RETURN_IF_ERROR(Annotate(stored, "cannot store the inputs of the Job"));
+  }
+  absl::Status started = cluster->Patch(job.ref, plan.start_patch).status();
+  if (!absl::IsPermissionDenied(started)) return started;
+  // The rights to get and update the Job are enough as well.
+  const absl::Status updated = cluster->PatchByUpdate(job.ref, plan.start_patch);
+  return absl::IsPermissionDenied(updated) ? started : updated;
+}
+
+// Completes an existing Job whose creator died while it sent the same request.
+absl::Status ResumeUpload(ClusterAccess* cluster, const RunPlan& plan, const ObjectRef& ref) {
+  if (plan.secrets.empty()) return absl::OkStatus();
+  const auto job = cluster->UseObjects([&](Objects& objects) { return objects.Get(ref); });
+  if (!job.ok()) return absl::OkStatus();
+  const metav1::ObjectMeta& meta = (*job)->meta();
+  const auto id = meta.annotations().find(client::kRunUploadingAnnotation);
+  if (id == meta.annotations().end() || id->second != plan.upload_id) return absl::OkStatus();
+  return StoreInputsAndStart(cluster, plan, {ref, meta.uid()});
+}
+
+}  // namespace
+
+absl::StatusOr<SubmittedJob> IdentifyJob(const std::string& json) {
+  SKIFF_ASSIGN_OR_RETURN(api::JsonValue job, api::JsonValue::Parse(json));
+  const api::JsonValue& meta = job.Member("metadata");
+  return SubmittedJob{{"jobs.batch", meta.TextOf("namespace"), meta.TextOf("name")},
+                      meta.TextOf("uid")};
+}
+
+absl::StatusOr<RunPlan> PlanRunOn(ClusterAccess* cluster, const RunOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const ClusterTraits traits, cluster->Traits());
+  if (traits.foreign) return PlanRun(options, RunTarget::kKubernetes);
+  return PlanRun(options, traits.simulated ? RunTarget::kSimulated : RunTarget::kSkiff);
+}
+
+absl::StatusOr<SubmittedJob> SubmitRun(ClusterAccess* cluster, const RunOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const RunPlan plan, PlanRunOn(cluster, options));
+  const auto stored = cluster->Create(plan.job, options.name_space);
+  if (absl::IsAlreadyExists(stored.status())) {
+    SKIFF_RETURN_IF_ERROR(
+        ResumeUpload(cluster, plan, {"jobs.batch", options.name_space, options.name}));
+  }
+  SKIFF_RETURN_IF_ERROR(stored.status());
+  SKIFF_ASSIGN_OR_RETURN(SubmittedJob job, IdentifyJob(*stored));
+  if (plan.secrets.empty()) return job;
+  const absl::Status started = StoreInputsAndStart(cluster, plan, job);
+  if (started.ok()) return job;
+  cluster->Delete(job.ref).IgnoreError();
+  return started;
+}
+
+}  // namespace skiff::sdk
