@@ -36,7 +36,7 @@ class LocalCluster::Acting final
   }
   absl::Status PublishMetric(const PublishedMetric& metric) override {
     return Enter([&](State& state) {
-      return sdk::StoreMetric(metric, &state.objects, &state.client, state.cluster->front_.get());
+      return sdk::StoreMetric(metric, &state.objects, &state.client, state.cluster->front());
     });
   }
 
@@ -44,7 +44,7 @@ class LocalCluster::Acting final
                     absl::Duration timeout) override {
     return Enter([&](State& state) -> absl::Status {
       SKIFF_RETURN_IF_ERROR(state.AuthorizeWait(object, timeout));
-      return Explained(state.cluster->objects_->Wait(object, condition, timeout), object, timeout);
+      return Explained(state.cluster->objects().Wait(object, condition, timeout), object, timeout);
     });
   }
   absl::StatusOr<std::unique_ptr<Subscription>> Watch(
@@ -88,7 +88,7 @@ class LocalCluster::Acting final
                                          absl::Duration timeout) override {
     return Enter([&](State& state) -> absl::StatusOr<std::string> {
       SKIFF_RETURN_IF_ERROR(state.AuthorizeImages("builds", options.name_space));
-      return state.cluster->images_->BuildImage(definition, options, timeout, state.Shared());
+      return state.cluster->images().BuildImage(definition, options, timeout, state.Shared());
     });
   }
   absl::StatusOr<std::unique_ptr<Subscription>> StartImageBuild(
@@ -96,7 +96,7 @@ class LocalCluster::Acting final
       std::function<void(absl::StatusOr<std::string>)> on_end) override {
     return Enter([&](State& state) -> Stream {
       SKIFF_RETURN_IF_ERROR(state.AuthorizeImages("builds", options.name_space));
-      return state.cluster->images_->StartImageBuild(definition, options, std::move(on_end),
+      return state.cluster->images().StartImageBuild(definition, options, std::move(on_end),
                                                      state.Shared());
     });
   }
@@ -111,7 +111,7 @@ class LocalCluster::Acting final
       const ObjectRef ref{"pods", name_space, name};
       SKIFF_RETURN_IF_ERROR(state.AuthorizeWait(ref, timeout));
       SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr pod,
-                             sdk::AwaitSandbox(*state.cluster->objects_, ref, timeout));
+                             sdk::AwaitSandbox(state.cluster->objects(), ref, timeout));
       return sdk::MakePodSandbox(
           pod->As<corev1::Pod>(),
           std::make_shared<UserLink>(state.shared_from_this(), ref,
@@ -178,17 +178,17 @@ class LocalCluster::Acting final
     State(LocalCluster* owner, apiserver::UserPtr caller,
           std::shared_ptr<const apiserver::Authorizer> roles)
         : cluster(owner),
-          gate(owner->gate_),
+          gate(owner->gate()),
           seed(owner->seed()),
           user(std::move(caller)),
           authorizer(std::move(roles)),
           client(owner->client(), authorizer, user),
-          objects(&client, owner->front_.get(), owner->client()) {}
+          objects(&client, owner->front(), owner->client()) {}
 
     template <typename Call>
     std::invoke_result_t<Call> Enter(Call call) {
       const Gate::Pass pass(gate.get());
-      if (!pass.entered()) return Closed();
+      if (!pass.entered()) return ClosedError();
       return cluster->Inside(call);
     }
 
@@ -302,8 +302,8 @@ class LocalCluster::Acting final
   absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override {
     return Enter([&](State& state) {
       LocalCluster& cluster = *state.cluster;
-      return call({cluster.options_, state.objects, &state.client, cluster.AllNodes(),
-                   cluster.front_.get(), cluster.streams_, cluster.Target()});
+      return call({cluster.options(), state.objects, &state.client, cluster.AllNodes(),
+                   cluster.front(), cluster.parts_.host_calls.streams(), cluster.Target()});
     });
   }
 
@@ -327,7 +327,7 @@ absl::StatusOr<std::unique_ptr<ObjectClient>> LocalCluster::As(const User& user)
     known->name = user.name;
     known->groups = user.groups;
     apiserver::AddUsualGroups(known.get());
-    return std::make_unique<Acting>(this, std::move(known), RolesAuthorizer());
+    return std::make_unique<Acting>(this, std::move(known), parts_.plane.Authorizer());
   });
 }
 

@@ -67,18 +67,24 @@ std::function<void(const std::string&)> GuardedProgress(std::shared_ptr<HostCall
 ImageService::ImageService(ImageServiceOptions options)
     : options_(options), pool_(std::make_unique<ElasticPool>(kMostImageThreads)) {}
 
+void ImageService::Cancel() {
+  const MutexLock lock(&mutex_);
+  cancelled_ = true;
+  for (const auto& cancellation : running_) cancellation->Cancel();
+}
+
 void ImageService::Stop() {
+  Cancel();
   std::unique_ptr<ElasticPool> pool;  // Joins its threads after the lock is released.
   const MutexLock lock(&mutex_);
   pool = std::move(pool_);
-  for (const auto& cancellation : running_) cancellation->Cancel();
 }
 
 absl::StatusOr<std::shared_ptr<http::Cancellation>> ImageService::Start(
     Work work, std::function<void(const std::string&)> on_progress, OnEnd on_end) {
   const auto cancellation = std::make_shared<http::Cancellation>();
   const MutexLock lock(&mutex_);
-  if (pool_ == nullptr) return ImageServiceStopped();
+  if (cancelled_) return ImageServiceStopped();
   running_.insert(cancellation);
   pool_->Run([this, cancellation, work = std::move(work), on_progress = std::move(on_progress),
               on_end = std::move(on_end)] {
@@ -87,7 +93,7 @@ absl::StatusOr<std::shared_ptr<http::Cancellation>> ImageService::Start(
     {
       const MutexLock done(&mutex_);
       running_.erase(cancellation);
-      if (pool_ == nullptr && !result.ok()) result = ImageServiceStopped();
+      if (cancelled_ && !result.ok()) result = ImageServiceStopped();
     }
     on_end(std::move(result));
   });

@@ -28,7 +28,9 @@ class ImageService {
   explicit ImageService(ImageServiceOptions options);
   ~ImageService() { Stop(); }
 
-  // Cancels every task and waits for it. Later calls are kUnavailable.
+  // Cancels every task. Later calls are kUnavailable.
+  void Cancel();
+  // The same, and waits for the tasks.
   void Stop();
 
   // As in Cluster. With `caller`, the steps of a build run with that user's rights.
@@ -65,6 +67,7 @@ class ImageService {
   sdk::LocalInputs local_inputs_;
   Mutex mutex_;
   std::set<std::shared_ptr<http::Cancellation>> running_ ABSL_GUARDED_BY(mutex_);
+  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
   std::unique_ptr<ElasticPool> pool_ ABSL_GUARDED_BY(mutex_);  // Null after Stop.
 };
 

@@ -15,7 +15,7 @@
 #include "client/client.h"
 #include "loops/virtual_time.h"
 
-namespace skiff::harness {
+namespace skiff {
 
 class DrivenClient final : public client::Client {
  public:
@@ -127,4 +127,4 @@ class DrivenClient final : public client::Client {
   VirtualTime* const passing_;
 };
 
-}  // namespace skiff::harness
+}  // namespace skiff
