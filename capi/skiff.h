@@ -1477,6 +1477,48 @@ SKIFF_API skiff_code skiff_queue_job_status(skiff_cluster* cluster, const char* 
 SKIFF_API skiff_code skiff_queue_delete(skiff_cluster* cluster, const char* name_space,
                                         const char* name, skiff_error** error);
 
+/* ---- the library's own log ---- */
+
+typedef struct skiff_logger skiff_logger;
+
+/* Gets one record. `level` is 1 (error), 2 (warning), 3 (information) or 4 (debug). `component`,
+ * such as "node", may be "". `message` has no final newline, and may quote bytes that are not
+ * UTF-8. Both live until the callback returns.
+ *
+ * It runs on the thread that logs: one of Skiff's, or the caller's during a call such as
+ * skiff_cluster_open. One logger makes one call at a time. The cluster waits and may hold locks, so
+ * the callback must return soon, and must not call Skiff or wait for a thread that does. */
+typedef void (*skiff_log_fn)(void* context, int level, const char* component, const char* message);
+
+/* Sets *logger to a logger that passes the records up to level `verbosity` (0 to 4; INVALID
+ * otherwise) to `on_log`, which may be NULL. It is the caller's, until skiff_logger_free. Does not
+ * block. */
+SKIFF_API skiff_code skiff_logger_new(int verbosity, skiff_log_fn on_log, void* context,
+                                      skiff_logger** logger, skiff_error** error);
+/* Replaces the callback at any time; NULL clears it. Waits for a call that is under way, so the
+ * former context may be freed afterwards. CONFLICT: the callback itself has called this. INVALID:
+ * `verbosity`, or the logger has a queue. */
+SKIFF_API skiff_code skiff_logger_set_callback(skiff_logger* logger, int verbosity,
+                                               skiff_log_fn on_log, void* context,
+                                               skiff_error** error);
+/* As skiff_logger_new, for a host that wants no callback: the records wait for skiff_logger_next.
+ * Beyond 10,000 waiting records new ones are dropped, and a warning then says how many. */
+SKIFF_API skiff_code skiff_logger_new_queue(int verbosity, skiff_logger** logger,
+                                            skiff_error** error);
+/* Returns a descriptor that is readable while a record waits, or -1 if `logger` is NULL or has no
+ * queue. Only poll it; it lives as long as `logger`. */
+SKIFF_API int skiff_logger_fd(const skiff_logger* logger);
+/* Takes the oldest record, as skiff_log_fn describes it. Free both strings with skiff_string_free.
+ * TIMEOUT: none came in `timeout_ms`. INVALID: the logger has no queue. */
+SKIFF_API skiff_code skiff_logger_next(skiff_logger* logger, int64_t timeout_ms, int* level,
+                                       char** component, char** message, skiff_error** error);
+/* The clusters and workers that are opened with these options log to `logger`; NULL: to none.
+ * Several may share one. skiff_options_set_verbosity is independent of it. */
+SKIFF_API void skiff_options_set_logger(skiff_options* options, const skiff_logger* logger);
+/* Waits for a callback that is under way, frees *logger and sets it to NULL; NULL and *NULL are
+ * ignored. Clusters that use it may stay open, and no longer log to it. Not from its callback. */
+SKIFF_API void skiff_logger_free(skiff_logger** logger);
+
 /* ---- workers: nodes that join a cluster whose servers are on other machines ---- */
 
 typedef struct skiff_worker skiff_worker;

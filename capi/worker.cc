@@ -27,6 +27,7 @@ absl::StatusOr<skiff::WorkerOptions> WorkerOptionsOf(const skiff_options& given)
   out.eviction_hard = given.options.eviction_hard;
   out.strict = given.options.strict;
   out.verbosity = given.options.verbosity;
+  out.log = given.options.log;
   if (given.runtime == "fake") {
     out.runtime = skiff::RuntimeKind::kFake;
   } else if (given.runtime == "process") {

@@ -12,7 +12,7 @@ namespace skiff::cluster {
 Components::Components(ClusterOptions options, server::ApiOverrides overrides, Cluster* owner)
     : owner_(owner),
       context{server::WithServerDefaults(options), std::move(overrides),
-              sdk::SinkFor(options.verbosity)} {}
+              sdk::SinkFor(options.verbosity, options.log)} {}
 
 // These checks come before the first file is created.
 absl::Status Components::CheckArguments() {

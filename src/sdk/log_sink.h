@@ -1,4 +1,4 @@
-// The log sink for a verbosity of the public API.
+// The log sink for the logging options of the public API.
 //
 // Threads: any.
 #pragma once
@@ -6,25 +6,13 @@
 #include <memory>
 
 #include "base/log.h"
-#include "skiff/cluster.h"
+#include "skiff/log.h"
 
 namespace skiff::sdk {
 
-// Returns null for kSilent.
-inline std::shared_ptr<LogSink> SinkFor(LogVerbosity verbosity) {
-  switch (verbosity) {
-    case LogVerbosity::kSilent:
-      return nullptr;
-    case LogVerbosity::kError:
-      return StderrSink(LogLevel::kError);
-    case LogVerbosity::kWarning:
-      return StderrSink(LogLevel::kWarning);
-    case LogVerbosity::kInfo:
-      return StderrSink(LogLevel::kInfo);
-    case LogVerbosity::kDebug:
-      return StderrSink(LogLevel::kDebug);
-  }
-  return nullptr;
-}
+// Writes to standard error up to `verbosity`, and to `receiver` if it is not null. Returns null if
+// there is nowhere to write.
+std::shared_ptr<LogSink> SinkFor(LogVerbosity verbosity,
+                                 std::shared_ptr<LogReceiver> receiver = nullptr);
 
 }  // namespace skiff::sdk

@@ -193,6 +193,11 @@ _FUNCTIONS = {
     "skiff_offer_json": (_I, _V, _PV, _PV),
     "skiff_offer_accept": (_I, _V, ctypes.c_size_t, ctypes.c_size_t, _PV),
     "skiff_offer_decline": (_I, _V, _S, _L, _PV),
+    "skiff_logger_new_queue": (_I, _I, _PV, _PV),
+    "skiff_logger_fd": (_I, _V),
+    "skiff_logger_next": (_I, _V, _L, ctypes.POINTER(_I), _PV, _PV, _PV),
+    "skiff_options_set_logger": (None, _V, _V),
+    "skiff_logger_free": (None, _PV),
     "skiff_container_id": (_S, _V),
     "skiff_container_node": (_S, _V),
     "skiff_container_pod": (_S, _V),
@@ -243,8 +248,10 @@ class Handle:
             lib.skiff_...(pointer, ...)
     """
 
-    def __init__(self, pointer: ctypes.c_void_p, closed: Callable[[], Exception]):
+    def __init__(self, pointer: ctypes.c_void_p, closed: Callable[[], Exception],
+                 after_free: Callable[[], None] = lambda: None):
         self._pointer = pointer
+        self._after_free = after_free
         self._closed = closed  # Makes what every use raises once it is closed.
         self._open = True
         self._users = 0
@@ -289,7 +296,10 @@ class Handle:
             if not self._pointer.value:
                 return
             pointer, self._pointer = self._pointer, ctypes.c_void_p()
-        free(pointer)
+        try:
+            free(pointer)
+        finally:
+            self._after_free()
 
 
 def run_apart(work: Callable[..., None], *arguments: Any) -> None:

@@ -15,6 +15,7 @@ from ._arguments import number as _number
 from ._arguments import text as _text
 from ._embedded import Embedded
 from ._library import Deadline, Handle, lib, run_apart, take
+from ._log import LogForwarder
 from .harness import set_options
 from .limitations import HostLimitation, Limitations
 from .members import Member, Members, set_member
@@ -199,13 +200,16 @@ class Cluster(Members, Embedded):
             callbacks = extend.add(options, controllers, admission, runtimes)
             scheduling.add(options, schedulers, callbacks)
             lib.skiff_options_set_scheduling_strategy(options, _text(scheduling_strategy))
-            code = lib.skiff_cluster_open(options, ctypes.byref(pointer), ctypes.byref(error))
+            log = LogForwarder()
+            code = log.open(lib.skiff_cluster_open, options, ctypes.byref(pointer),
+                            ctypes.byref(error))
         finally:
             lib.skiff_options_free(ctypes.byref(options))
         errors.check(code, error)
         self._url = lib.skiff_cluster_url(pointer).decode()
         self._kubeconfig = lib.skiff_cluster_kubeconfig(pointer).decode()
-        self._handle = Handle(pointer, lambda: errors.UnavailableError("the cluster is closed"))
+        self._handle = Handle(pointer, lambda: errors.UnavailableError("the cluster is closed"),
+                              log.close)
         self._in_memory = not data_dir
         self._abandoned = weakref.finalize(self, _abandon, self._handle, callbacks, self._in_memory)
         self._limitations = Limitations(self._handle)

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from . import _shutdown, errors
 from ._arguments import number, text
 from ._library import Deadline, Handle, lib, take
+from ._log import LogForwarder
 
 
 def create_join_token(data_dir: str | os.PathLike[str], ttl: float = 24 * 3600) -> str:
@@ -92,13 +93,16 @@ class Worker:
             lib.skiff_options_set_strict(options, int(strict))
             lib.skiff_options_set_pod_max_pids(options, pod_max_pids)
             lib.skiff_options_set_verbosity(options, number(verbosity, 32))
-            code = lib.skiff_worker_open(options, ctypes.byref(pointer), ctypes.byref(error))
+            log = LogForwarder()
+            code = log.open(lib.skiff_worker_open, options, ctypes.byref(pointer),
+                            ctypes.byref(error))
         finally:
             lib.skiff_options_free(ctypes.byref(options))
         errors.check(code, error)
         self.name: str = lib.skiff_worker_name(pointer).decode()
         self.node_ip: str = lib.skiff_worker_node_ip(pointer).decode()
-        self._handle = Handle(pointer, lambda: errors.UnavailableError("the worker is closed"))
+        self._handle = Handle(pointer, lambda: errors.UnavailableError("the worker is closed"),
+                              log.close)
         weakref.finalize(self, _close, self._handle, False)
 
     def close(self, stop_pods: bool = False, timeout: float | None = None) -> None:

@@ -99,7 +99,7 @@ absl::StatusOr<WorkerIdentity> PlanIdentity(const WorkerOptions& options,
 class JoinedWorker final : public ProcessBound, public Worker {
  public:
   explicit JoinedWorker(WorkerOptions options)
-      : options_(std::move(options)), sink_(sdk::SinkFor(options_.verbosity)) {}
+      : options_(std::move(options)), sink_(sdk::SinkFor(options_.verbosity, options_.log)) {}
   ~JoinedWorker() override { Close(/*stop_pods=*/false).IgnoreError(); }
 
   absl::Status Start() {

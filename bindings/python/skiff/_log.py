@@ -1,0 +1,101 @@
+"""Forwards the log of a cluster or a worker to the logger "skiff".
+
+The library's threads never enter the interpreter: they fill a queue in C, which a Python thread
+empties. They therefore cannot wait for the GIL or a handler's lock during a fork or at exit.
+"""
+from __future__ import annotations
+
+import ctypes
+import sys
+import threading
+from typing import TYPE_CHECKING, Any
+
+from . import errors
+from ._library import Signal, lib, take
+
+if TYPE_CHECKING:
+    import logging
+
+_LEVELS = {1: 40, 2: 30, 3: 20, 4: 10}  # To logging.ERROR, WARNING, INFO and DEBUG.
+_FLUSH_SECONDS = 2
+
+
+def _configured_logger() -> logging.Logger | None:
+    """Without a handler, logging would print warnings, and the library must stay silent."""
+    if "logging" not in sys.modules:
+        return None
+    import logging
+
+    logger = logging.getLogger("skiff")
+    return logger if logger.hasHandlers() else None
+
+
+class LogForwarder:
+    """Serves one cluster or worker, from open() until close()."""
+
+    def __init__(self) -> None:
+        self._running: tuple[threading.Thread, Signal] | None = None
+        self._closing = False
+
+    def open(self, function: Any, options: ctypes.c_void_p, *outputs: Any) -> int:
+        """Calls skiff_cluster_open or skiff_worker_open, and returns its code."""
+        code: int = -1
+        try:
+            if (logger := _configured_logger()) is not None:
+                self._start(logger, options)
+            code = function(options, *outputs)
+        finally:
+            if code != 0:
+                self.close()
+        return code
+
+    def close(self) -> None:
+        """Delivers the remaining records. The wait is limited, because a finalizer may call this
+        while its thread holds the lock of a handler."""
+        running, self._running = self._running, None
+        if running is None:
+            return
+        thread, signal = running
+        self._closing = True
+        signal.close()
+        if thread is not threading.current_thread():
+            thread.join(_FLUSH_SECONDS)
+
+    def _start(self, logger: logging.Logger, options: ctypes.c_void_p) -> None:
+        queue, error = ctypes.c_void_p(), ctypes.c_void_p()
+        errors.check(lib.skiff_logger_new_queue(max(_LEVELS), ctypes.byref(queue),
+                                                ctypes.byref(error)), error)
+        lib.skiff_options_set_logger(options, queue)
+        signal = None
+        try:
+            signal = Signal(lib.skiff_logger_fd(queue), RuntimeError)
+            thread = threading.Thread(target=self._run, args=(logger, queue, signal),
+                                      name="skiff-log", daemon=True)
+            thread.start()
+        except (OSError, RuntimeError) as cause:
+            if signal is not None:
+                signal.close()
+            lib.skiff_logger_free(ctypes.byref(queue))
+            raise errors.ExhaustedError(f"cannot forward the log to logging: {cause}") from cause
+        self._running = thread, signal
+
+    def _run(self, logger: logging.Logger, queue: ctypes.c_void_p, signal: Signal) -> None:
+        try:
+            while not self._closing:
+                signal.wait(None)
+                _deliver(logger, queue)
+            _deliver(logger, queue)
+        finally:
+            lib.skiff_logger_free(ctypes.byref(queue))
+
+
+def _deliver(logger: logging.Logger, queue: ctypes.c_void_p) -> None:
+    level, name, text = ctypes.c_int(), ctypes.c_void_p(), ctypes.c_void_p()
+    while lib.skiff_logger_next(queue, 0, ctypes.byref(level), ctypes.byref(name),
+                                ctypes.byref(text), None) == 0:
+        component, message = take(name).decode(), take(text).decode(errors="replace")
+        try:
+            logger.log(_LEVELS[level.value], "%s%s", component and component + ": ", message,
+                       extra={"skiff_component": component})
+        except Exception:  # A failing filter or handler must not end the forwarding.
+            sys.excepthook(*sys.exc_info())
