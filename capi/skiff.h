@@ -1519,6 +1519,67 @@ SKIFF_API void skiff_options_set_logger(skiff_options* options, const skiff_logg
  * ignored. Clusters that use it may stay open, and no longer log to it. Not from its callback. */
 SKIFF_API void skiff_logger_free(skiff_logger** logger);
 
+/* ---- backups (docs/backups.md) ----
+ *
+ * A backup is the JSON object {"name", "time" (RFC 3339), "state", "bytes", "claims": [{"claim",
+ * "node", "state"}], "errors", "warnings", "missing", "missingImages"}. Its state is "complete";
+ * "incomplete" if it lacks what "warnings" names; "partial" if it lacks what "errors" names; or
+ * "unfinished" or "damaged", which cannot be restored. "missing" counts what it lacks by "volume",
+ * "image" or "hook". "missingImages" must be pulled or loaded again after a restore.
+ *
+ * Exactly one of `config`, a file as for skiff_options_set_backup_config, and `directory`, which
+ * holds backups, is given; the other is NULL. INVALID otherwise. `name` NULL means the newest
+ * complete or incomplete backup. NOT_FOUND: the file, the directory or the backup does not exist.
+ * DATA_LOSS: the backup is damaged or unfinished. CONFLICT: `name` is NULL, and the backups are of
+ * several clusters. All these functions block on the disk or on S3. Free their results with
+ * skiff_string_free. */
+
+/* Makes a backup now, after one that is under way, and prunes old ones. A backup that lacks
+ * something is SKIFF_OK: check its state. CONFLICT: the cluster has no backup configuration.
+ * UNSUPPORTED: the cluster is not embedded in this process. */
+SKIFF_API skiff_code skiff_backup_create(skiff_cluster* cluster, char** backup,
+                                         skiff_error** error);
+/* Sets *backups to a JSON array of the backups, the oldest first. */
+SKIFF_API skiff_code skiff_backup_list(const char* config, const char* directory, char** backups,
+                                       skiff_error** error);
+/* Reads every file of a backup and compares its checksum. CONFLICT also if `name` is NULL and the
+ * directory records that a newer backup is on another server. */
+SKIFF_API skiff_code skiff_backup_verify(const char* config, const char* directory,
+                                         const char* name, char** backup, skiff_error** error);
+/* Restores a backup into `data_dir`, and sets *result to {"backup", "objects", "claims", "images",
+ * "member", "warnings"}. The next three arguments may be NULL: the cluster's keys, if it encrypts
+ * Secrets; the member to become; or else the one node whose claims are restored. CONFLICT: the
+ * directory is in use or holds a cluster. After a failure it does not start until a restore has
+ * succeeded. */
+SKIFF_API skiff_code skiff_backup_restore(const char* config, const char* directory,
+                                          const char* name, const char* data_dir,
+                                          const char* encryption_key_file, const char* member,
+                                          const char* node, char** result, skiff_error** error);
+/* Unpacks the files of `claim`, "[NAMESPACE/]NAME" or its volume's name, into the new directory
+ * `to`, and sets *result to {"backup", "path", "oldFiles", "warnings"}. NOT_FOUND also if the
+ * backup does not have those files. */
+SKIFF_API skiff_code skiff_backup_extract_claim(const char* config, const char* directory,
+                                                const char* name, const char* claim, const char* to,
+                                                char** result, skiff_error** error);
+/* The same, but replaces the files that the claim has in `cluster`. The former files are moved to
+ * "oldFiles", for the caller to delete. CONFLICT: a pod uses the claim, or its node is in another
+ * process. UNSUPPORTED: the cluster is not embedded in this process. */
+SKIFF_API skiff_code skiff_backup_restore_claim(skiff_cluster* cluster, const char* config,
+                                                const char* directory, const char* name,
+                                                const char* claim, char** result,
+                                                skiff_error** error);
+
+/* ---- the images that the nodes of this process have ---- */
+
+/* Sets *images to a JSON array of {"id", "references", "digests", "sizeBytes", "pulled"}. Free it
+ * with skiff_string_free. UNSUPPORTED: the cluster is not embedded in this process. Blocks on
+ * disk. */
+SKIFF_API skiff_code skiff_image_list(skiff_cluster* cluster, char** images, skiff_error** error);
+/* Removes a reference, or all of an image's if given its ID; the files go with the last one.
+ * NOT_FOUND. CONFLICT: a container uses the image. Otherwise as skiff_image_list. */
+SKIFF_API skiff_code skiff_image_remove(skiff_cluster* cluster, const char* reference,
+                                        skiff_error** error);
+
 /* ---- workers: nodes that join a cluster whose servers are on other machines ---- */
 
 typedef struct skiff_worker skiff_worker;

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
-#include <map>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -14,6 +13,7 @@
 #include "cli/api_client.h"
 #include "cli/backup_claim.h"
 #include "cli/running_cluster.h"
+#include "operations/backups/backup_calls.h"
 #include "operations/backups/backup_restore.h"
 #include "operations/backups/backup_status.h"
 #include "operations/backups/claim_restore.h"
@@ -74,40 +74,12 @@ absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
   return out;
 }
 
-// A trial restore, or a machine that started empty after a loss, makes backups too, so the newest
-// may be the wrong one.
 absl::StatusOr<operations::StoredBackup> ChooseBackup(
     const std::vector<operations::StoredBackup>& all, const std::string& name) {
-  const auto chosen = std::find_if(all.rbegin(), all.rend(), [&](const auto& one) {
-    return name.empty() ? one.succeeded() : one.name == name;
-  });
-  if (chosen == all.rend()) {
-    return absl::NotFoundError(absl::StrCat("the destination has no ",
-                                            name.empty() ? "complete backup" : "backup " + name,
-                                            "; see `skiff backup list`"));
-  }
-  if (!chosen->succeeded() && chosen->state != "partial") {
-    return absl::DataLossError(absl::StrCat("backup ", name, " is ", chosen->state,
-                                            chosen->damage.empty() ? "" : ": ", chosen->damage));
-  }
-  if (!name.empty()) return *chosen;
-  std::map<std::string, std::string> newest;  // By cluster and origin; a complete one if possible.
-  for (const operations::StoredBackup& other : all) {
-    if (other.state == "unfinished") continue;
-    std::string& shown = newest[other.id.cluster + other.id.origin];
-    if (shown.empty() || other.succeeded()) shown = other.name;
-    if (other.name > chosen->name) {
-      PrintBackupWarnings({"the newer backup " + other.name + " is " + other.state});
-    }
-  }
-  if (newest.size() > 1) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the destination has backups of several clusters, or from before and after a restore: "
-        "name one, such as ",
-        absl::StrJoin(newest, " or ",
-                      [](std::string* out, const auto& one) { *out += one.second; })));
-  }
-  return *chosen;
+  std::vector<std::string> warnings;
+  auto chosen = operations::ChooseBackup(all, name, &warnings);
+  PrintBackupWarnings(warnings);
+  return chosen;
 }
 
 std::string BackupSize(const operations::BackupManifest& manifest) {
@@ -191,10 +163,7 @@ absl::Status BackupRestore(const BackupFlags& flags) {
 absl::StatusOr<operations::RestoredClaim> RestoreOneClaim(
     const BackupFlags& flags, operations::BackupDestination* destination,
     const operations::BackupManifest& manifest) {
-  auto source = operations::FindClaimInBackup(manifest, flags.claim);
-  if (absl::IsNotFound(source.status())) {
-    source = operations::FindClaimInBackup(manifest, "default/" + flags.claim);
-  }
+  const auto source = operations::FindClaimByShortName(manifest, flags.claim);
   SKIFF_RETURN_IF_ERROR(source.status());
   if (!flags.to.empty()) return operations::ExtractClaim(destination, manifest, *source, flags.to);
   SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindRunningDataDir(flags.restore.data_dir));

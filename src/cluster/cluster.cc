@@ -4,6 +4,7 @@
 #include "base/paths.h"
 #include "base/status.h"
 #include "cluster/local_cluster.h"
+#include "operations/backups/backup_calls.h"
 
 namespace skiff {
 namespace cluster {
@@ -36,6 +37,20 @@ absl::Status LocalCluster::WithParts(absl::FunctionRef<absl::Status(const OpenPa
 std::string LocalCluster::kubeconfig() const {
   // A forked child must not take the lock that another thread may have held.
   return parts_.api.AdminKubeconfig(/*rotated=*/!inherited());
+}
+
+absl::StatusOr<BackupInfo> LocalCluster::CreateBackup() {
+  return Inside([&] { return operations::CreateBackupNow(parts_.backups.get()); });
+}
+
+absl::StatusOr<std::vector<ImageInfo>> LocalCluster::ListImages() {
+  return Inside([&]() -> absl::StatusOr<std::vector<ImageInfo>> {
+    std::vector<ImageInfo> out;
+    for (const runtime::Image& image : parts_.nodes.local()->images()->List()) {
+      out.push_back({image.id, image.references, image.digests, image.size_bytes, image.pulled});
+    }
+    return out;
+  });
 }
 
 absl::StatusOr<std::vector<std::string>> LocalCluster::LoadImage(const std::string& path) {

@@ -41,6 +41,10 @@ class LocalCluster final : public ProcessBound,
   std::string data_dir() const override { return parts_.files.given_path(); }
 
   absl::StatusOr<std::vector<std::string>> LoadImage(const std::string& path) override;
+  absl::StatusOr<std::vector<ImageInfo>> ListImages() override;
+  absl::Status RemoveImage(const std::string& reference) override {
+    return Inside([&] { return parts_.nodes.local()->images()->Remove(reference); });
+  }
   absl::StatusOr<std::string> SaveContainerImage(const ContainerImageQuery& query) override {
     return Inside([&] { return images().SaveContainerImage(query); });
   }
@@ -107,6 +111,7 @@ class LocalCluster final : public ProcessBound,
   absl::StatusOr<SnapshotInfo> SaveSnapshot(const std::string& path) override {
     return Inside([&] { return members().SaveSnapshot(path); });
   }
+  absl::StatusOr<BackupInfo> CreateBackup() override;
   absl::StatusOr<std::string> Inspect() override {
     return Inside([&]() -> absl::StatusOr<std::string> { return harness().Inspect(); });
   }

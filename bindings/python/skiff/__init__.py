@@ -11,6 +11,8 @@ import typing as _typing
 from . import errors as errors
 from ._library import lib as _lib
 from ._run import MAX_INPUT_BYTES
+from .backups import (Backup, BackupClaim, RestoredBackup, RestoredClaim, extract_claim,
+                      list_backups, restore_backup, verify_backup)
 from .client import Client, Job, connect
 from .cluster import Cluster, ContainerResult, JobResult, check_host
 from .dashboard import Dashboard
@@ -18,7 +20,7 @@ from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
                      Review, Runtime, admission, controller)
 from .harness import SavedCluster
-from .images import Image
+from .images import Image, ImageInfo
 from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
@@ -50,7 +52,9 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "check_host", "controller", "restore_snapshot", "save_offline",
            "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
            "HostLimitation", "HostLimitationWarning",
-           "Image",
+           "Image", "ImageInfo",
+           "Backup", "BackupClaim", "RestoredBackup", "RestoredClaim", "extract_claim",
+           "list_backups", "restore_backup", "verify_backup",
            "Worker", "create_join_token", "JoinToken", "list_join_tokens", "revoke_join_token",
            "Queue", "QueueStatus",
            "Audit", "Dashboard", "Datastore",

@@ -26,7 +26,8 @@ from ._operations import Operations
 from ._run import Content
 from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from .aio_sandbox import Command, OpeningSandbox, Sandbox
-from .images import Image
+from .backups import Backup, RestoredClaim
+from .images import Image, ImageInfo
 from .limitations import HostLimitation
 from .members import Member
 from .queues import AsyncQueue as Queue
@@ -381,6 +382,21 @@ class Cluster(Client):
 
     async def load_image(self, path: str | os.PathLike[str]) -> builtins.list[str]:
         return await self._io.call(self.sync.load_image, path)
+
+    async def list_images(self) -> builtins.list[ImageInfo]:
+        return await self._io.call(self.sync.list_images)
+
+    async def remove_image(self, reference: str) -> None:
+        await self._io.call(self.sync.remove_image, reference)
+
+    async def create_backup(self) -> Backup:
+        return await self._io.call(self.sync.create_backup)
+
+    async def restore_claim(self, claim: str, name: str | None = None, *,
+                            config: str | os.PathLike[str] | None = None,
+                            directory: str | os.PathLike[str] | None = None) -> RestoredClaim:
+        return await self._io.call(functools.partial(self.sync.restore_claim, claim, name,
+                                                     config=config, directory=directory))
 
     async def publish_metric(self, name: str, value: float, namespace: str = "default",
                              labels: Mapping[str, str] | None = None,

@@ -16,7 +16,9 @@ from ._arguments import text as _text
 from ._embedded import Embedded
 from ._library import Deadline, Handle, lib, run_apart, take
 from ._log import LogForwarder
+from .backups import Backups
 from .harness import set_options
+from .images import ImageInfo
 from .limitations import HostLimitation, Limitations
 from .members import Member, Members, set_member
 from .results import ContainerResult as ContainerResult
@@ -67,7 +69,7 @@ def _abandon(handle: Handle, callbacks: List[Any], in_memory: bool) -> None:
         close()
 
 
-class Cluster(Members, Embedded):
+class Cluster(Members, Backups, Embedded):
     """Opens a cluster; use it in a with statement, or close() it.
 
     data_dir: where everything is kept; None: in memory.  nodes: how many.  runtime: "linux",
@@ -276,6 +278,16 @@ class Cluster(Members, Embedded):
     def load_image(self, path: str | os.PathLike[str]) -> List[str]:
         """Loads an OCI layout or `docker save` archive; the names its images have now."""
         return self._ask(lib.skiff_image_load, _text(os.fsencode(path)))
+
+    def list_images(self) -> List[ImageInfo]:
+        """Returns the images that the nodes of this process have: loaded, built or pulled."""
+        return [ImageInfo(row["id"], row["references"], row["digests"], row["sizeBytes"],
+                          row["pulled"]) for row in self._ask(lib.skiff_image_list)]
+
+    def remove_image(self, reference: str) -> None:
+        """Removes a reference, or all of an image's if given its ID; the files go with the last
+        one. ConflictError: a container uses the image."""
+        self._call(lib.skiff_image_remove, _text(reference))
 
     def as_user(self, name: str, groups: Iterable[str] = ()) -> UserClient:
         """Returns a Client whose calls have the RBAC rights of that user, in `groups` and in

@@ -105,3 +105,15 @@ class Image:
         definition = self._definition()
         definition["steps"].append(step)
         return Image(json.dumps(definition))
+
+
+@dataclasses.dataclass(frozen=True)
+class ImageInfo:
+    """An image that the nodes have. references is empty if its tags have moved to another image.
+    size_bytes is the unpacked size.  pulled: all its names came from a registry."""
+
+    id: str
+    references: list[str]
+    digests: list[str]
+    size_bytes: int
+    pulled: bool

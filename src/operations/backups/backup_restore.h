@@ -3,7 +3,7 @@
 // Everything is unpacked and verified in a staging directory before it gets its place. Nothing
 // starts on the data directory until the restore is complete (datadir/unfinished_restore.h).
 //
-// Threads: one at a time, in a process that has no cluster open. Blocks.
+// Threads: any, one at a time for a data directory. Blocks.
 #pragma once
 
 #include <string>
