@@ -460,7 +460,7 @@ absl::Status RegistrySession::GetBlob(const Descriptor& blob,
                                                  " of ", blob.size, " bytes",
                                                  broken.ok() ? "" : ": ", broken.message()));
     }
-    if (!cancellation->Sleep(kFirstRetryDelay * failures)) return PullCancelled();
+    if (!cancellation->Sleep(kRegistryBackoff.first * failures)) return PullCancelled();
   }
   return CheckReceivedDigest(download.sha.Finish(), blob.digest);
 }
