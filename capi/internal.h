@@ -37,7 +37,8 @@ struct skiff_options {
 };
 
 struct skiff_cluster {
-  std::unique_ptr<skiff::Cluster> cluster;      // Null: it has the objects alone,
+  // Operations and calls of several steps share it, since another thread may close the handle.
+  std::shared_ptr<skiff::Cluster> cluster;      // Null: it has the objects alone,
   std::unique_ptr<skiff::ObjectClient> acting;  // as a user reaches them.
   std::string url;
   std::string kubeconfig;
@@ -62,6 +63,10 @@ std::string JobResultJson(const skiff::JobResult& result, const std::string& log
 absl::StatusOr<ExecQuery> ReadExecQuery(const skiff_cluster* cluster, const char* name_space,
                                         const char* pod, const char* container,
                                         const char* const* command);
+
+// The arguments of skiff_logs. kInvalidArgument names the one that is wrong.
+absl::StatusOr<LogQuery> ReadLogQuery(const skiff_cluster* cluster, const char* name_space,
+                                      const char* pod, const char* container, int64_t offset_bytes);
 
 // Fills `error` (which may be null) and returns the code. Without memory for it, `*error` stays.
 skiff_code Fail(const absl::Status& status, skiff_error** error) noexcept;

@@ -31,6 +31,13 @@ absl::StatusOr<skiff::LogQuery> Query(const skiff_cluster* cluster, const char* 
 
 }  // namespace
 
+absl::StatusOr<skiff::LogQuery> skiff::capi::ReadLogQuery(const skiff_cluster* cluster,
+                                                          const char* name_space, const char* pod,
+                                                          const char* container,
+                                                          int64_t offset_bytes) {
+  return ::Query(cluster, name_space, pod, container, offset_bytes);
+}
+
 struct skiff_log_stream {
   std::shared_ptr<Queue> queue;  // Null for a stream with callbacks.
   std::unique_ptr<skiff::Subscription> subscription;

@@ -173,8 +173,9 @@ skiff_code skiff_wait_job(skiff_cluster* cluster, const char* name_space, const 
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), Pointer("result", result)}));
     SKIFF_ASSIGN_OR_RETURN(const ObjectRef ref, Ref(cluster, "jobs", name_space, name));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
     SKIFF_ASSIGN_OR_RETURN(const skiff::JobResult job,
-                           cluster->cluster->WaitJob(ref, skiff::capi::Limit(timeout_ms)));
+                           held->WaitJob(ref, skiff::capi::Limit(timeout_ms)));
     *result = CopyOut(ToJson(job));
     return absl::OkStatus();
   });

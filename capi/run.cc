@@ -1,10 +1,12 @@
 // Jobs with input and output files, and the pure functions that bindings use for other clusters.
 #include "api/codec.h"
 #include "api/json_value.h"
+#include "base/host_call.h"
 #include "base/status.h"
 #include "capi/internal.h"
 #include "capi/run_options.h"
 #include "sdk/jobs/job_cause.h"
+#include "sdk/jobs/job_submit.h"
 #include "sdk/jobs/run_plan.h"
 #include "skiff/jobs.h"
 
@@ -44,9 +46,24 @@ skiff_code skiff_job_run_with(skiff_cluster* cluster, const char* name_space, co
         skiff::RunOptions run,
         skiff::capi::ReadRunArguments(image, command, options, inputs, input_count));
     run.name_space = OrDefault(name_space);
-    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, cluster->cluster->Run(run));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, held->Run(run));
     *name = CopyOut(job.name());
     return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_job_check(skiff_cluster* cluster, const char* image, const char* const* command,
+                           const char* options, const skiff_input* inputs, size_t input_count,
+                           skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Whole(cluster)}));
+    SKIFF_ASSIGN_OR_RETURN(
+        const skiff::RunOptions run,
+        skiff::capi::ReadRunArguments(image, command, options, inputs, input_count));
+    SKIFF_ASSIGN_OR_RETURN(auto* const access,
+                           skiff::sdk::ClusterAccess::Of(cluster->cluster.get()));
+    return skiff::OnLargeStack([&] { return skiff::sdk::PlanRunOn(access, run).status(); });
   });
 }
 
@@ -57,7 +74,8 @@ skiff_code skiff_job_collect(skiff_cluster* cluster, const char* name_space, con
     SKIFF_RETURN_IF_ERROR(
         Check({Whole(cluster), OptionalText("name_space", name_space), Text("name", name),
                Pointer("on_output", reinterpret_cast<const void*>(on_output))}));
-    const skiff::Job job(cluster->cluster.get(), name, OrDefault(name_space));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
+    const skiff::Job job(held.get(), name, OrDefault(name_space));
     SKIFF_ASSIGN_OR_RETURN(const skiff::JobOutput done, job.Result(Limit(timeout_ms)));
     if (result != nullptr) *result = CopyOut(skiff::capi::JobResultJson(done, done.log_error));
     on_output(context, SKIFF_OUTPUT_STDOUT, "", done.out.c_str(), done.out.size());

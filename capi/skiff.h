@@ -659,7 +659,8 @@ typedef enum skiff_output_kind {
   SKIFF_OUTPUT_STDOUT = 1,
   SKIFF_OUTPUT_STDERR = 2,
   SKIFF_OUTPUT_FILE = 3,
-  SKIFF_OUTPUT_FILE_ERROR = 4 /* `data` says why the file was not returned. */
+  SKIFF_OUTPUT_FILE_ERROR = 4, /* `data` says why the file was not returned. */
+  SKIFF_OUTPUT_LOG = 5         /* Both streams in the order of writing; only in a skiff_step. */
 } skiff_output_kind;
 /* `path` is "" for a stream. It and `data`, which a zero byte follows, live during the call. */
 typedef void (*skiff_output_fn)(void* context, skiff_output_kind kind, const char* path,
@@ -716,6 +717,167 @@ SKIFF_API skiff_code skiff_job_result(skiff_cluster* cluster, const char* name_s
 SKIFF_API skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_space,
                                       const char* name, int64_t timeout_ms, char** result,
                                       skiff_error** error);
+
+/* What the Job's newest pod that has started has written so far, from byte `offset_bytes` on; empty
+ * if there is no such pod. `container` NULL or "": the one that kubectl would choose. `data` and
+ * `size` are as in skiff_logs. NOT_FOUND: no such Job or container. INVALID: a negative offset.
+ * UNAVAILABLE: the pod's node cannot be reached. Blocks on disk. */
+SKIFF_API skiff_code skiff_job_logs(skiff_cluster* cluster, const char* name_space,
+                                    const char* name, const char* container, int64_t offset_bytes,
+                                    char** data, size_t* size, skiff_error** error);
+
+/* Checks the arguments of skiff_job_run_with for this cluster, and creates nothing. INVALID as
+ * there. UNSUPPORTED: the cluster would ignore an option. The API server may still reject the Job.
+ * May block for one request. */
+SKIFF_API skiff_code skiff_job_check(skiff_cluster* cluster, const char* image,
+                                     const char* const* command, const char* options,
+                                     const skiff_input* inputs, size_t input_count,
+                                     skiff_error** error);
+
+/* ---- pollable waits, and map ------------------------------------------------------------------
+ * A skiff_operation is a long wait that holds no thread. Whenever its descriptor is readable, call
+ * skiff_operation_next, which makes the requests that are due and reports the progress. Nothing
+ * happens between two such calls.
+ *
+ * The functions that open one send no request and do not block, so they fail only for their
+ * arguments; the other errors named here come from skiff_operation_next. `timeout_ms` counts from
+ * the opening, in real time. `*operation` is the caller's, until skiff_operation_free. One thread
+ * at a time may use it, and not from a callback. It may outlive its cluster, and then ends with
+ * UNAVAILABLE.
+ */
+
+typedef struct skiff_operation skiff_operation;
+
+typedef enum skiff_step_state {
+  SKIFF_STEP_PENDING = 0,    /* Poll the descriptor, and call again. */
+  SKIFF_STEP_ITEM = 1,       /* The step has a result. More may follow. */
+  SKIFF_STEP_DONE = 2,       /* The operation has succeeded, and has no more results. */
+  SKIFF_STEP_NEEDS_INPUT = 3 /* A map has room for another item. */
+} skiff_step_state;
+
+/* `path` is "" for a stream. A zero byte follows the `size` bytes of `data`. */
+typedef struct skiff_output {
+  skiff_output_kind kind;
+  const char* path;
+  const char* data;
+  size_t size;
+} skiff_output;
+
+/* Unless the state is SKIFF_STEP_ITEM, `json` is "" and there are no outputs. The pointers are
+ * valid until the next skiff_operation_next or skiff_operation_free of the operation. */
+typedef struct skiff_step {
+  skiff_step_state state;
+  const char* json;
+  const skiff_output* outputs;
+  size_t output_count;
+} skiff_step;
+
+/* A descriptor that is readable while a call of skiff_operation_next is due: at first, after a
+ * change in the cluster, at the timeout, after any step that is not pending, and after the end.
+ * Poll it; do not read, write or close it. -1 for NULL. */
+SKIFF_API int skiff_operation_fd(const skiff_operation* operation);
+
+/* Continues the operation, and fills `*step`. While it is pending, waits for at most `wait_ms` (0:
+ * not at all); the state is then SKIFF_STEP_PENDING. Any error ends the operation, and TIMEOUT
+ * means that its own timeout has passed. After the end every call has the same result. Blocks for
+ * a few requests besides `wait_ms`: an event loop that must not wait for a connection's round
+ * trips makes this call on a worker thread. */
+SKIFF_API skiff_code skiff_operation_next(skiff_operation* operation, int64_t wait_ms,
+                                          skiff_step* step, skiff_error** error);
+
+/* Ends the operation, frees it and sets *operation to NULL. A Job that was awaited continues, and
+ * a command gets SIGHUP. A map deletes the Jobs that it has left, and blocks for that. NULL and
+ * *NULL are ignored. */
+SKIFF_API void skiff_operation_free(skiff_operation** operation);
+
+/* skiff_wait as an operation, with its errors. It has no item, and is done when the condition
+ * holds. A TIMEOUT names its causes even with a `timeout_ms` of 0. */
+SKIFF_API skiff_code skiff_wait_open(skiff_cluster* cluster, const char* kind,
+                                     const char* name_space, const char* name,
+                                     const char* condition, int64_t timeout_ms,
+                                     skiff_operation** operation, skiff_error** error);
+
+typedef enum skiff_job_flag {
+  SKIFF_JOB_ADVANCE_CLOCK = 1,   /* Advances a virtual clock, as skiff_job_result does. */
+  SKIFF_JOB_CANCEL = 2,          /* First stops the Jobs, as skiff_job_cancel does. */
+  SKIFF_JOB_READ_FILES = 4,      /* Reads the files of the option "outputs". */
+  SKIFF_JOB_READ_LOG = 8,        /* Reads the log, which needs the pod's node, and the files. */
+  SKIFF_JOB_SKIP_UNFINISHED = 16 /* At the timeout the operation is done, and does not fail. */
+} skiff_job_flag;
+
+/* Waits for the Jobs in `names`, which ends with NULL; a repeated name counts once. `flags` is a
+ * sum of skiff_job_flag. There is an item for each Job, as it ends. Its JSON is that of
+ * skiff_job_result, with "name". Its outputs are LOG, STDOUT and STDERR, which are empty without
+ * SKIFF_JOB_READ_LOG, and a FILE or FILE_ERROR for each file. STDOUT and STDERR are absent if the
+ * cluster turns out not to keep them apart, as another Kubernetes does not. NOT_FOUND: a Job does
+ * not exist, or was deleted before it ended. TIMEOUT: the message names the Jobs that are left,
+ * which continue, and the causes. INVALID: an unknown flag. */
+SKIFF_API skiff_code skiff_job_wait_open(skiff_cluster* cluster, const char* name_space,
+                                         const char* const* names, int flags, int64_t timeout_ms,
+                                         skiff_operation** operation, skiff_error** error);
+
+/* As skiff_job_wait_open for one Job, which the first step creates as skiff_job_start does, with
+ * its errors. The Job has its item even if it is deleted as soon as it ends. INVALID also for
+ * SKIFF_JOB_CANCEL. */
+SKIFF_API skiff_code skiff_job_start_open(skiff_cluster* cluster, const char* manifest,
+                                          const char* name_space, int flags, int64_t timeout_ms,
+                                          skiff_operation** operation, skiff_error** error);
+
+/* skiff_exec as an operation, with its errors; the first step reads the pod, as kubectl does, and
+ * starts the command. `timeout_ms` counts from then. The one item has the JSON {"exitCode"} and
+ * the outputs STDOUT and STDERR. skiff_exec_open gives the output as it comes instead. */
+SKIFF_API skiff_code skiff_exec_wait_open(skiff_cluster* cluster, const char* name_space,
+                                          const char* pod, const char* container,
+                                          const char* const* command, int64_t timeout_ms,
+                                          skiff_operation** operation, skiff_error** error);
+
+/* Follows a log as skiff_logs_open does, with its errors. It first waits up to `start_timeout_ms`
+ * for the container to start, and it resumes a broken stream at the same byte. Each item has one
+ * output, LOG, and no JSON. The operation is done when the container has ended, or when a Job has
+ * ended without a pod. TIMEOUT: no pod of a workload has started, and the message says why. A pod
+ * that is named itself gives CONFLICT instead. UNAVAILABLE: 20 attempts to resume have failed. */
+SKIFF_API skiff_code skiff_logs_follow_open(skiff_cluster* cluster, const char* name_space,
+                                            const char* pod, const char* container,
+                                            int64_t offset_bytes, int64_t start_timeout_ms,
+                                            skiff_operation** operation, skiff_error** error);
+
+/* Waits for a sandbox to start, with the errors of skiff_sandbox_find. The one item has the JSON
+ * of its pod; skiff_sandbox_find with a timeout of 0 then returns the handle. To start a sandbox
+ * without blocking, create the pod of skiff_sandbox_manifest and open this. */
+SKIFF_API skiff_code skiff_sandbox_wait_open(skiff_cluster* cluster, const char* name_space,
+                                             const char* name, int64_t timeout_ms,
+                                             skiff_operation** operation, skiff_error** error);
+
+/* Opens a map, which runs a Job for each item, `max_in_flight` at a time; an item is in flight
+ * until its result has been taken. After SKIFF_STEP_NEEDS_INPUT call skiff_map_submit,
+ * skiff_map_skip or skiff_map_end_input. The results come in the order of the items, or with
+ * `ordered` 0 as the Jobs end. A virtual clock is advanced.
+ *
+ * A result has the JSON {"index","error","job"}. "index" counts the items from 0. "error" is absent
+ * if the Job succeeded and its standard output is whole. "job" and the outputs are as from
+ * skiff_job_wait_open with SKIFF_JOB_READ_LOG, and absent if the item got no Job. A failed item
+ * does not end the map. A Job is deleted once its result has been read, and the others when the
+ * map fails or is freed. INVALID: `max_in_flight` is 0. */
+SKIFF_API skiff_code skiff_map_open(skiff_cluster* cluster, size_t max_in_flight, int ordered,
+                                    skiff_operation** map, skiff_error** error);
+
+/* Adds an item, with the arguments of skiff_job_run_with. Its Job gets the label skiff.dev/map, and
+ * without "ttlMs" a TTL of one day. An error of the item, such as a wrong option, becomes its
+ * result. If the call itself fails, the item does not count. CONFLICT: the map has no room, or has
+ * ended. FORBIDDEN: the user may not watch Jobs. INVALID: `map` is another kind of operation.
+ * Blocks until the Job and its inputs are stored. */
+SKIFF_API skiff_code skiff_map_submit(skiff_operation* map, const char* name_space,
+                                      const char* image, const char* const* command,
+                                      const char* options, const skiff_input* inputs,
+                                      size_t input_count, skiff_error** error);
+
+/* Adds an item that gets no Job, and whose result has `message` as its "error". CONFLICT and
+ * INVALID as skiff_map_submit; INVALID also for an empty message. Does not block. */
+SKIFF_API skiff_code skiff_map_skip(skiff_operation* map, const char* message, skiff_error** error);
+
+/* Makes the map stop asking for items, so that it is done after the last result. CONFLICT: it has
+ * ended. INVALID as skiff_map_submit. Does not block. */
+SKIFF_API skiff_code skiff_map_end_input(skiff_operation* map, skiff_error** error);
 
 /* ---- sandboxes --------------------------------------------------------------------------------
  * A sandbox is a pod for untrusted code that stays up between commands; docs/sandboxes.md has the

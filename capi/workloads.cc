@@ -1,6 +1,7 @@
 #include "base/status.h"
 #include "capi/internal.h"
 #include "capi/run_options.h"
+#include "sdk/jobs/job_report.h"
 #include "skiff/jobs.h"
 
 using skiff::capi::Check;
@@ -83,8 +84,8 @@ skiff_code skiff_exec(skiff_cluster* cluster, const char* name_space, const char
     SKIFF_ASSIGN_OR_RETURN(
         const skiff::ExecQuery query,
         skiff::capi::ReadExecQuery(cluster, name_space, pod, container, command));
-    SKIFF_ASSIGN_OR_RETURN(const skiff::ExecResult done,
-                           cluster->cluster->Exec(query, Limit(timeout_ms)));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
+    SKIFF_ASSIGN_OR_RETURN(const skiff::ExecResult done, held->Exec(query, Limit(timeout_ms)));
     PendingOutput out(CopyOut(done.out), &std::free);
     char* const err = CopyOut(done.err);
     *result = {done.exit_code, out.release(), done.out.size(), err, done.err.size()};
@@ -116,6 +117,7 @@ skiff_code skiff_job_result(skiff_cluster* cluster, const char* name_space, cons
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Pointer("result", result)}));
     SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, JobHandle(cluster, name_space, name));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
     if (output == nullptr) {
       SKIFF_ASSIGN_OR_RETURN(const skiff::JobResult ended, job.Wait(Limit(timeout_ms)));
       *result = CopyOut(skiff::capi::JobResultJson(ended));
@@ -134,8 +136,28 @@ skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_space, cons
                             int64_t timeout_ms, char** result, skiff_error** error) {
   return Guard(error, [&]() -> absl::Status {
     SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, JobHandle(cluster, name_space, name));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
     SKIFF_ASSIGN_OR_RETURN(const skiff::JobResult ended, job.Cancel(Limit(timeout_ms)));
     if (result != nullptr) *result = CopyOut(skiff::capi::JobResultJson(ended));
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_job_logs(skiff_cluster* cluster, const char* name_space, const char* name,
+                          const char* container, int64_t offset_bytes, char** data, size_t* size,
+                          skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, JobHandle(cluster, name_space, name));
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("data", data)}));
+    SKIFF_ASSIGN_OR_RETURN(
+        const skiff::LogQuery query,
+        skiff::capi::ReadLogQuery(cluster, name_space, name, container, offset_bytes));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
+    SKIFF_ASSIGN_OR_RETURN(
+        const std::string text,
+        skiff::sdk::ReadLogSoFar(held.get(), job.ref(), query.container, offset_bytes));
+    *data = CopyOut(text);
+    if (size != nullptr) *size = text.size();
     return absl::OkStatus();
   });
 }

@@ -47,6 +47,11 @@ std::string MapErrorOf(const JobOutput& job) {
   return job.log_error.empty() ? "" : "the command's output is incomplete: " + job.log_error;
 }
 
+absl::Status CheckMapOptions(const MapOptions& options) {
+  if (options.max_in_flight > 0) return absl::OkStatus();
+  return absl::InvalidArgumentError("cannot map: max_in_flight is 0; it must be at least 1");
+}
+
 MapOperation::MapOperation(ClusterAccess* cluster, const MapOptions& options)
     : cluster_(cluster),
       options_(options),
@@ -160,9 +165,7 @@ namespace skiff {
 
 absl::StatusOr<std::unique_ptr<JobMap>> JobMap::Open(Cluster* cluster, const MapOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(sdk::ClusterAccess* const access, sdk::ClusterAccess::Of(cluster));
-  if (options.max_in_flight == 0) {
-    return absl::InvalidArgumentError("cannot map: max_in_flight is 0; it must be at least 1");
-  }
+  SKIFF_RETURN_IF_ERROR(sdk::CheckMapOptions(options));
   return std::make_unique<sdk::BlockingMap>(access, options);
 }
 

@@ -27,9 +27,12 @@ struct MapItem {
 // Returns why the standard output of a Job is not the item's value; empty if it is.
 std::string MapErrorOf(const JobOutput& job);
 
+// kInvalidArgument: `max_in_flight` is 0.
+absl::Status CheckMapOptions(const MapOptions& options);
+
 class MapOperation final : public Operation<MapItem> {
  public:
-  // `options.max_in_flight` is at least 1.
+  // The options have passed CheckMapOptions.
   MapOperation(ClusterAccess* cluster, const MapOptions& options);
 
   // Returns a result if one is ready, and otherwise kNeedsInput while there is room and EndInput
