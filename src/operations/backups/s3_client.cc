@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/percent_encode.h"
 #include "base/status.h"
+#include "operations/backups/s3_document.h"
 #include "operations/backups/s3_response.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/staging.h"
@@ -55,8 +56,8 @@ http::ClientOptions S3HttpOptions(const S3Config& config) {
 bool S3Succeeded(const S3Request& request, const http::ClientResponse& response) {
   if (response.status / 100 != 2) return false;
   if (!request.range.empty()) return true;
-  if (!request.result.empty()) return IsWholeS3Document(response.body, request.result);
-  if (absl::StrContains(response.body, "<Error")) return false;
+  if (!request.result.empty()) return S3Document(response.body).IsWhole(request.result);
+  if (!S3Document(response.body).All("Error").empty()) return false;
   if (request.method != "PUT" || !response.Header("ETag").empty()) return true;
   return response.body.empty() && !request.query.contains("partNumber");
 }
@@ -93,7 +94,7 @@ absl::StatusOr<http::ClientResponse> S3Client::Call(const S3Request& request) {
 
 absl::Status S3Client::HandleRejection(const http::ClientResponse& response) {
   const time_t server_time = curl_getdate(response.Header("Date").c_str(), nullptr);
-  if (S3Element(response.body, "Code") == "RequestTimeTooSkewed" && server_time > 0) {
+  if (S3Document(response.body).First("Code") == "RequestTimeTooSkewed" && server_time > 0) {
     clock_offset_ = absl::FromTimeT(server_time) - SystemClock().Now();
   }
   absl::Status error = S3Error(response);

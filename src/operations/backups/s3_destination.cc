@@ -7,7 +7,7 @@
 #include "operations/backups/backup_manifest.h"
 #include "operations/backups/destination.h"
 #include "operations/backups/s3_client.h"
-#include "operations/backups/s3_response.h"
+#include "operations/backups/s3_document.h"
 
 namespace skiff::operations {
 namespace {
@@ -59,8 +59,9 @@ class S3Destination final : public BackupDestination {
     // A killed process leaves its upload open. The credentials need not permit this listing.
     const auto open = client_.Call({.query = {{"uploads", ""}, {"prefix", folder}}});
     if (open.ok()) {
-      const std::vector<std::string> names = S3Elements(open->body, "Key");
-      const std::vector<std::string> ids = S3Elements(open->body, "UploadId");
+      const S3Document uploads(open->body);
+      const std::vector<std::string> names = uploads.All("Key");
+      const std::vector<std::string> ids = uploads.All("UploadId");
       for (size_t i = 0; i < std::min(names.size(), ids.size()); ++i) {
         if (names[i].starts_with(folder)) AbortUpload(names[i], ids[i]);
       }
@@ -107,7 +108,7 @@ class S3Destination final : public BackupDestination {
                                              .key = key,
                                              .query = {{"uploads", ""}},
                                              .result = "InitiateMultipartUploadResult"}));
-        *upload = S3Element(begun.body, "UploadId");
+        *upload = S3Document(begun.body).First("UploadId");
         if (upload->empty()) return absl::UnavailableError("the S3 server sent no UploadId");
       }
       const S3Fields query = {{"partNumber", absl::StrCat(number)}, {"uploadId", *upload}};
@@ -161,18 +162,19 @@ class S3Destination final : public BackupDestination {
     if (!delimiter.empty()) query["delimiter"] = delimiter;
     std::vector<std::string> names;
     for (std::set<std::string> tokens;;) {
-      SKIFF_ASSIGN_OR_RETURN(const auto page,
+      SKIFF_ASSIGN_OR_RETURN(const auto response,
                              client_.Call({.query = query, .result = "ListBucketResult"}));
-      for (std::string& key : S3ListedNames(page.body, "Key")) {
+      const S3Document page(response.body);
+      for (std::string& key : page.ListedNames("Key")) {
         if (key.starts_with(prefix)) names.push_back(std::move(key));
       }
-      for (std::string& folder : S3ListedNames(page.body, "Prefix")) {
+      for (std::string& folder : page.ListedNames("Prefix")) {
         if (folder.starts_with(prefix) && folder != prefix) names.push_back(std::move(folder));
       }
-      const bool more = S3Element(page.body, "IsTruncated") == "true";
+      const bool more = page.First("IsTruncated") == "true";
       if (truncated != nullptr) *truncated = more;
       if (truncated != nullptr || !more) return names;
-      const std::string token = S3Element(page.body, "NextContinuationToken");
+      const std::string token = page.First("NextContinuationToken");
       if (token.empty() || !tokens.insert(token).second) {
         return absl::UnavailableError("the S3 server's listing does not continue");
       }
