@@ -1,4 +1,4 @@
-skiff_room(store DIRS etcd DEPS skiff_raft skiff_api skiff_http PkgConfig::rocksdb)
+skiff_room(store DIRS etcd DEPS skiff_raft skiff_api skiff_grpc PkgConfig::rocksdb)
 
 # etcd's messages. The headers of both sets of generated types exist once skiff_proto is built.
 set(wire ${CMAKE_BINARY_DIR}/generated/store/etcd/wire.pb)

@@ -10,16 +10,18 @@ BELOW = {
     "cel": "api base",
     "raft": "base",
     "http": "base",
+    "config": "api base",
+    "grpc": "http base",
     "runtime": "http base",
-    "store": "raft api http base",
+    "store": "grpc raft api http base",
     "client": "api http base",
     "streaming": "client api http base",
     "dashboard": "client api http base",
-    "apiserver": "store client cel api http base",
+    "apiserver": "store client cel config api http base",
     "controllers": "client api base",
     "scheduler": "client api base",
     "network": "client api http base",
-    "node": "network runtime client api http base",
+    "node": "network runtime client config grpc api http base",
     "loops": "client http base",
     "datadir": "network runtime api base",
     "sdk": "node apiserver loops runtime client api http base",
@@ -29,7 +31,7 @@ BELOW = {
     "server": "worker images sdk datadir node apiserver controllers scheduler network loops store "
               "client runtime streaming raft api http base",
 }
-BELOW["operations"] = "server " + BELOW["server"]
+BELOW["operations"] = "server config " + BELOW["server"]
 BELOW["harness"] = "server extensions " + BELOW["server"]
 BELOW["cluster"] = "harness operations " + BELOW["harness"]
 BELOW["cli"] = ("cluster harness operations server worker sdk datadir dashboard client api http "

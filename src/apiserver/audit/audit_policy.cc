@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <initializer_list>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -11,11 +10,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "api/codec.h"
-#include "api/json_value.h"
 #include "api/resource.h"
 #include "api/validation/names.h"
 #include "base/status.h"
+#include "config/document.h"
+#include "config/field.h"
 
 namespace skiff::apiserver {
 namespace {
@@ -25,51 +24,49 @@ constexpr std::array<absl::string_view, 4> kAuditLevels = {"None", "Metadata", "
 constexpr std::array<absl::string_view, 4> kAuditStages = {"RequestReceived", "ResponseStarted",
                                                            "ResponseComplete", "Panic"};
 
-absl::Status CheckPolicyFields(const api::JsonValue& object,
-                               std::initializer_list<absl::string_view> known) {
-  if (!object.is_object()) return absl::InvalidArgumentError("expected a mapping");
-  for (const auto& [name, value] : object.entries()) {
-    if (absl::c_linear_search(known, name)) continue;
-    return absl::InvalidArgumentError(
-        absl::StrCat("unknown field \"", name, "\"; expected one of ", absl::StrJoin(known, ", ")));
-  }
-  return absl::OkStatus();
+constexpr config::DocumentRules kPolicyDocument = {
+    .count_error = "expected one YAML document", .may_be_empty = false, .read_as_written = false};
+
+absl::Status UnknownPolicyField(const config::Field& mapping, const std::string& key,
+                                const std::string& known) {
+  return mapping.Error(absl::StrCat("unknown field \"", key, "\"; expected one of ", known));
 }
 
-absl::StatusOr<std::vector<api::JsonValue>> PolicyList(const api::JsonValue& object,
-                                                       absl::string_view name) {
-  const api::JsonValue* list = object.Find(name);
-  if (list == nullptr || list->is_null()) return std::vector<api::JsonValue>();
-  if (!list->is_array()) return absl::InvalidArgumentError(absl::StrCat(name, ": expected a list"));
-  return list->items();
+constexpr config::Wording kPolicyWording = {.root = "",
+                                            .separator = ": ",
+                                            .not_mapping = "expected a mapping",
+                                            .not_list = "expected a list",
+                                            .not_string = "expected one string",
+                                            .not_flag = "expected true or false",
+                                            .unknown_key = UnknownPolicyField};
+
+// An empty item of a list is a mistake, not a mapping without conditions.
+absl::Status CheckPolicyFields(const config::Field& object,
+                               const std::vector<absl::string_view>& known) {
+  return object.present() ? object.CheckKeys(known) : object.Error(kPolicyWording.not_mapping);
 }
 
-absl::Status AppendPolicyStrings(const api::JsonValue& object, absl::string_view name,
+absl::Status AppendPolicyStrings(const config::Field& object, absl::string_view name,
                                  std::vector<std::string>* out) {
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<api::JsonValue> items, PolicyList(object, name));
-  for (const api::JsonValue& item : items) {
-    if (!item.is_string()) {
-      return absl::InvalidArgumentError(absl::StrCat(name, ": expected a list of strings"));
-    }
-    out->push_back(item.text());
+  const config::Field list = object.Member(name);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<config::Field> items, list.Items());
+  for (const config::Field& item : items) {
+    if (!item.is_string()) return list.Error("expected a list of strings");
+    out->push_back(item.value().text());
   }
   return absl::OkStatus();
 }
 
 // Reads the two fields that both a policy and a rule have.
-absl::Status ReadOmissions(const api::JsonValue& object, AuditRule* rule) {
+absl::Status ReadOmissions(const config::Field& object, AuditRule* rule) {
   SKIFF_RETURN_IF_ERROR(AppendPolicyStrings(object, "omitStages", &rule->omitted_stages));
   for (const std::string& stage : rule->omitted_stages) {
     if (absl::c_linear_search(kAuditStages, stage)) continue;
     return absl::InvalidArgumentError(absl::StrCat("omitStages: \"", stage, "\" is not one of ",
                                                    absl::StrJoin(kAuditStages, ", ")));
   }
-  const api::JsonValue* omit = object.Find("omitManagedFields");
-  if (omit == nullptr || omit->is_null()) return absl::OkStatus();
-  if (omit->type() != api::JsonValue::Type::kBool) {
-    return absl::InvalidArgumentError("omitManagedFields: expected true or false");
-  }
-  rule->omit_managed_fields = omit->boolean();
+  SKIFF_ASSIGN_OR_RETURN(rule->omit_managed_fields,
+                         object.Member("omitManagedFields").Flag(rule->omit_managed_fields));
   return absl::OkStatus();
 }
 
@@ -183,17 +180,15 @@ bool HasNoConditions(const AuditRule& rule) {
          rule.namespaces.empty() && rule.paths.empty() && rule.resources.empty();
 }
 
-absl::Status ReadAuditResources(const api::JsonValue& object, AuditRule* rule) {
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<api::JsonValue> items, PolicyList(object, "resources"));
-  for (const api::JsonValue& item : items) {
+absl::Status ReadAuditResources(const config::Field& object, AuditRule* rule) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<config::Field> items,
+                         object.Member("resources").Items());
+  for (const config::Field& listed : items) {
     SKIFF_RETURN_IF_ERROR(
-        Annotate(CheckPolicyFields(item, {"group", "resources", "resourceNames"}), "resources"));
+        CheckPolicyFields(listed.Named("resources"), {"group", "resources", "resourceNames"}));
+    const config::Field item = listed.Named("");
     AuditRule::GroupResources& out = rule->resources.emplace_back();
-    const api::JsonValue* group = item.Find("group");
-    if (group != nullptr && !group->is_null() && !group->is_string()) {
-      return absl::InvalidArgumentError("group: expected one string");
-    }
-    out.group = item.TextOf("group");
+    SKIFF_ASSIGN_OR_RETURN(out.group, item.Member("group").String());
     SKIFF_RETURN_IF_ERROR(AppendPolicyStrings(item, "resources", &out.resources));
     SKIFF_RETURN_IF_ERROR(AppendPolicyStrings(item, "resourceNames", &out.names));
     if (out.resources.empty() && !out.names.empty()) {
@@ -203,13 +198,13 @@ absl::Status ReadAuditResources(const api::JsonValue& object, AuditRule* rule) {
   return absl::OkStatus();
 }
 
-absl::Status ReadAuditRule(const api::JsonValue& object, AuditRule* rule) {
+absl::Status ReadAuditRule(const config::Field& object, AuditRule* rule) {
   SKIFF_RETURN_IF_ERROR(
       CheckPolicyFields(object, {"level", "users", "userGroups", "verbs", "resources", "namespaces",
                                  "nonResourceURLs", "omitStages", "omitManagedFields"}));
-  const auto* const level = absl::c_find(kAuditLevels, object.TextOf("level"));
+  const auto* const level = absl::c_find(kAuditLevels, object.value().TextOf("level"));
   if (level == kAuditLevels.end()) {
-    return absl::InvalidArgumentError(absl::StrCat("level: \"", object.TextOf("level"),
+    return absl::InvalidArgumentError(absl::StrCat("level: \"", object.value().TextOf("level"),
                                                    "\" is not one of ",
                                                    absl::StrJoin(kAuditLevels, ", ")));
   }
@@ -272,28 +267,29 @@ absl::string_view AuditLevelName(AuditLevel level) {
 }
 
 absl::StatusOr<AuditPolicy> AuditPolicy::Parse(absl::string_view text) {
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(text));
-  if (documents.size() != 1) return absl::InvalidArgumentError("expected one YAML document");
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue policy, api::JsonValue::Parse(documents[0]));
-  if (policy.TextOf("apiVersion") != "audit.k8s.io/v1" || policy.TextOf("kind") != "Policy") {
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue document,
+                         config::ParseDocument(text, kPolicyDocument));
+  if (document.TextOf("apiVersion") != "audit.k8s.io/v1" || document.TextOf("kind") != "Policy") {
     return absl::InvalidArgumentError("expected apiVersion audit.k8s.io/v1 and kind Policy");
   }
+  const config::Field policy(&document, "", &kPolicyWording);
   SKIFF_RETURN_IF_ERROR(CheckPolicyFields(
       policy, {"apiVersion", "kind", "metadata", "rules", "omitStages", "omitManagedFields"}));
   AuditRule defaults;
   SKIFF_RETURN_IF_ERROR(ReadOmissions(policy, &defaults));
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<api::JsonValue> rules, PolicyList(policy, "rules"));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<config::Field> rules, policy.Member("rules").Items());
   if (rules.empty()) return absl::InvalidArgumentError("rules: at least one is required");
   AuditPolicy out;
-  for (const api::JsonValue& rule : rules) {
-    const std::string place = absl::StrCat("rules[", out.rules_.size(), "]");
+  for (const config::Field& rule : rules) {
+    const std::string& place = rule.place();
     if (!out.rules_.empty() && HasNoConditions(out.rules_.back())) {
       return absl::InvalidArgumentError(absl::StrCat(
           place,
           " is never reached, because the rule before it matches every request: move that "
           "rule to the end"));
     }
-    SKIFF_RETURN_IF_ERROR(Annotate(ReadAuditRule(rule, &out.rules_.emplace_back(defaults)), place));
+    SKIFF_RETURN_IF_ERROR(
+        Annotate(ReadAuditRule(rule.Named(""), &out.rules_.emplace_back(defaults)), place));
   }
   return out;
 }

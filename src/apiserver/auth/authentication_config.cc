@@ -4,12 +4,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "api/codec.h"
 #include "api/validation/names.h"
-#include "api/yaml_duplicates.h"
 #include "base/certificate.h"
 #include "base/status.h"
 #include "client/oidc.h"
+#include "config/document.h"
+#include "config/field.h"
 #include "re2/re2.h"
 
 namespace skiff::apiserver {
@@ -17,59 +17,51 @@ namespace {
 
 constexpr size_t kMaxJwtIssuers = 64;
 
-// A value of the file and its path. The first error of the whole file is kept in `error`.
+constexpr config::DocumentRules kAuthDocument = {.count_error = "must hold exactly one document",
+                                                 .may_be_empty = false,
+                                                 .read_as_written = false,
+                                                 .unique_keys = true};
+
+absl::Status UnknownAuthField(const config::Field& mapping, const std::string& key,
+                              const std::string& /*known*/) {
+  return mapping.Member(key).Error("unknown field");
+}
+
+constexpr config::Wording kAuthWording = {
+    .root = "", .separator = ": ", .unknown_key = UnknownAuthField};
+
+// A field that keeps the first error of the whole file in `error`, and then reads as if absent.
 class AuthField {
  public:
-  AuthField(const api::JsonValue* value, std::string path, absl::Status* error)
-      : value_(value != nullptr && value->is_null() ? nullptr : value),
-        path_(std::move(path)),
-        error_(error) {}
+  AuthField(config::Field field, absl::Status* error) : field_(std::move(field)), error_(error) {}
 
-  bool present() const { return value_ != nullptr; }
-  const std::string& path() const { return path_; }
+  bool present() const { return field_.present(); }
+  const std::string& path() const { return field_.place(); }
+  AuthField operator[](absl::string_view name) const { return {field_.Member(name), error_}; }
 
   void Require(bool condition, absl::string_view otherwise) const {
-    if (condition) return;
-    error_->Update(
-        absl::InvalidArgumentError(absl::StrCat(path_, path_.empty() ? "" : ": ", otherwise)));
+    if (!condition) error_->Update(field_.Error(otherwise));
+  }
+  void AllowOnly(const std::vector<absl::string_view>& names) const {
+    error_->Update(field_.CheckKeys(names));
   }
 
-  AuthField operator[](absl::string_view name) const {
-    return {present() ? value_->Find(name) : nullptr,
-            absl::StrCat(path_, path_.empty() ? "" : ".", name), error_};
-  }
-
-  void AllowOnly(std::initializer_list<absl::string_view> names) const {
-    if (!present()) return;
-    Require(value_->is_object(), "must be a mapping");
-    for (const auto& [name, member] : value_->entries()) {
-      (*this)[name].Require(absl::c_linear_search(names, name), "unknown field");
-    }
-  }
-
-  std::string Text() const {
-    Require(!present() || value_->is_string(), "must be a string");
-    return present() ? value_->text() : "";
-  }
-
-  bool Flag() const {
-    Require(!present() || value_->type() == api::JsonValue::Type::kBool, "must be true or false");
-    return present() && value_->boolean();
-  }
-
+  std::string Text() const { return ValueOf(field_.String()); }
+  bool Flag() const { return ValueOf(field_.Flag(false)); }
   std::vector<AuthField> Items() const {
     std::vector<AuthField> out;
-    if (!present()) return out;
-    Require(value_->is_array(), "must be a list");
-    for (const api::JsonValue& item : value_->items()) {
-      out.emplace_back(&item, absl::StrCat(path_, "[", out.size(), "]"), error_);
-    }
+    for (config::Field& item : ValueOf(field_.Items())) out.emplace_back(std::move(item), error_);
     return out;
   }
 
  private:
-  const api::JsonValue* value_;
-  std::string path_;
+  template <typename T>
+  T ValueOf(absl::StatusOr<T> result) const {
+    error_->Update(result.status());
+    return std::move(result).value_or(T());
+  }
+
+  config::Field field_;
   absl::Status* error_;
 };
 
@@ -245,14 +237,9 @@ const cel::Type& OidcUserType() {
 
 absl::StatusOr<AuthenticationConfig> AuthenticationConfig::Parse(absl::string_view yaml,
                                                                  absl::string_view own_issuer) {
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(yaml));
-  if (documents.size() != 1) return absl::InvalidArgumentError("must hold exactly one document");
-  if (const auto twice = api::YamlDuplicates(yaml); !twice.empty()) {
-    return absl::InvalidArgumentError(twice.front());
-  }
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue document, api::JsonValue::Parse(documents.front()));
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue document, config::ParseDocument(yaml, kAuthDocument));
   absl::Status error;
-  const AuthField root(&document, "", &error);
+  const AuthField root(config::Field(&document, "", &kAuthWording), &error);
   root["kind"].Require(root["kind"].Text() == "AuthenticationConfiguration",
                        "must be AuthenticationConfiguration");
   root["apiVersion"].Require(

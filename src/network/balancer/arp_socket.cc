@@ -63,9 +63,9 @@ absl::StatusOr<std::unique_ptr<ArpSocket>> ArpSocket::Open(
   }
   std::unique_ptr<ArpSocket> out(new ArpSocket(link, std::move(received)));
   std::copy_n(address.sll_addr, ETH_ALEN, out->mac_.begin());
-  SKIFF_ASSIGN_OR_RETURN(
-      out->socket_,
-      dns::WatchedSocket::Open(std::move(fd), loop, [self = out.get()] { self->Receive(); }));
+  SKIFF_ASSIGN_OR_RETURN(out->socket_, WatchedSocket::Open(std::move(fd), loop, [self = out.get()] {
+                           self->Receive();
+                         }));
   out->socket_->Watch(/*readable=*/true, /*writable=*/false);
   return out;
 }

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "network/dns/sockets.h"
+#include "base/watched_socket.h"
 #include "network/kernel/rtnetlink.h"
 
 namespace skiff::network {
@@ -39,7 +39,7 @@ class ArpSocket {
   const int link_;
   const std::function<void(const ArpPacket&)> received_;
   MacAddress mac_{};
-  std::unique_ptr<dns::WatchedSocket> socket_;
+  std::unique_ptr<WatchedSocket> socket_;
 };
 
 }  // namespace skiff::network

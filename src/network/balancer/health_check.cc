@@ -57,7 +57,7 @@ absl::StatusOr<std::unique_ptr<HealthCheckServer>> HealthCheckServer::Open(
   server->port_ = ntohs(bound.sin6_port);
   SKIFF_ASSIGN_OR_RETURN(
       server->listener_,
-      dns::WatchedSocket::Open(std::move(socket), loop, [self = server.get()] { self->Accept(); }));
+      WatchedSocket::Open(std::move(socket), loop, [self = server.get()] { self->Accept(); }));
   server->listener_->Watch(/*readable=*/true, /*writable=*/false);
   return server;
 }
@@ -88,8 +88,7 @@ void HealthCheckServer::Accept() {
     Disconnect(connections_.begin()->first);
   }
   const uint64_t number = ++accepted_;
-  auto watched =
-      dns::WatchedSocket::Open(std::move(socket), loop_, [this, number] { Read(number); });
+  auto watched = WatchedSocket::Open(std::move(socket), loop_, [this, number] { Read(number); });
   if (!watched.ok()) return;
   (*watched)->Watch(/*readable=*/true, /*writable=*/false);
   connections_[number].socket = *std::move(watched);

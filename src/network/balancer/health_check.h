@@ -10,7 +10,7 @@
 #include <string>
 
 #include "api/types.h"
-#include "network/dns/sockets.h"
+#include "base/watched_socket.h"
 #include "network/node_namespace.h"
 
 namespace skiff::network {
@@ -30,7 +30,7 @@ class HealthCheckServer {
 
  private:
   struct Connection {
-    std::unique_ptr<dns::WatchedSocket> socket;
+    std::unique_ptr<WatchedSocket> socket;
     std::string request;
   };
 
@@ -40,7 +40,7 @@ class HealthCheckServer {
   void Read(uint64_t number);
 
   UvExecutor* const loop_;
-  std::unique_ptr<dns::WatchedSocket> listener_;
+  std::unique_ptr<WatchedSocket> listener_;
   uint16_t port_ = 0;
   std::string response_;
   std::map<uint64_t, Connection> connections_;  // In the order of their arrival.

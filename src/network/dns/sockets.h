@@ -12,31 +12,13 @@
 #include "absl/strings/string_view.h"
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
+#include "base/watched_socket.h"
 
 namespace skiff::network::dns {
 
 // Returns how many sockets a listener or a forwarder may have open: 256, or fewer if the process's
 // limit of open files is low.
 size_t MostSockets();
-
-class WatchedSocket {
- public:
-  // Makes the socket non-blocking. `on_ready` runs when a watched event or an error is pending.
-  static absl::StatusOr<std::unique_ptr<WatchedSocket>> Open(UniqueFd socket, UvExecutor* loop,
-                                                             std::function<void()> on_ready);
-  ~WatchedSocket();
-
-  int fd() const { return socket_.get(); }
-  // Initially nothing is watched.
-  void Watch(bool readable, bool writable);
-
- private:
-  struct Handle;
-  WatchedSocket(UniqueFd socket, Handle* handle) : socket_(std::move(socket)), handle_(handle) {}
-
-  UniqueFd socket_;
-  Handle* const handle_;  // Freed when libuv has closed it.
-};
 
 // DNS messages over TCP, each preceded by its length (RFC 7766). The stream stops reading while the
 // peer does not read what was sent.

@@ -13,16 +13,17 @@
 #include "api/pod_resources.h"
 #include "api/validation/names.h"
 #include "base/status.h"
-#include "node/config/config_file.h"
+#include "config/document.h"
+#include "config/field.h"
 
 namespace skiff::node {
 namespace {
 
 class DevicesParser {
  public:
-  absl::StatusOr<DeviceConfig> Parse(const ConfigField& root) {
+  absl::StatusOr<DeviceConfig> Parse(const config::Field& root) {
     SKIFF_RETURN_IF_ERROR(root.CheckKeys({"resources"}));
-    const ConfigField resources = root.Member("resources");
+    const config::Field resources = root.Member("resources");
     SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> names, resources.Keys());
     DeviceConfig out;
     for (const std::string& name : names) {
@@ -42,13 +43,13 @@ class DevicesParser {
     bool shared = false;
   };
 
-  absl::StatusOr<DeviceResource> Resource(const ConfigField& field) {
+  absl::StatusOr<DeviceResource> Resource(const config::Field& field) {
     SKIFF_RETURN_IF_ERROR(field.CheckKeys({"units", "sharedFiles", "mounts", "env", "idsEnv"}));
     DeviceResource out;
     SKIFF_ASSIGN_OR_RETURN(const auto units, field.Member("units").Items());
     if (units.empty()) return field.Member("units").Error("must list at least one unit");
     std::set<std::string> ids;
-    for (const ConfigField& unit : units) {
+    for (const config::Field& unit : units) {
       SKIFF_ASSIGN_OR_RETURN(out.units.emplace_back(), Unit(unit));
       if (!ids.insert(out.units.back().id).second) {
         return unit.Error(absl::StrCat("repeats the id \"", out.units.back().id, "\""));
@@ -56,10 +57,10 @@ class DevicesParser {
     }
     SKIFF_ASSIGN_OR_RETURN(out.shared_files, Files(field.Member("sharedFiles"), /*shared=*/true));
     SKIFF_ASSIGN_OR_RETURN(const auto mounts, field.Member("mounts").Items());
-    for (const ConfigField& mount : mounts) {
+    for (const config::Field& mount : mounts) {
       SKIFF_ASSIGN_OR_RETURN(out.mounts.emplace_back(), HostMount(mount));
     }
-    const ConfigField env = field.Member("env");
+    const config::Field env = field.Member("env");
     SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> variables, env.Keys());
     for (const std::string& name : variables) {
       if (name.empty() || absl::StrContains(name, '=')) {
@@ -74,7 +75,7 @@ class DevicesParser {
     return out;
   }
 
-  absl::StatusOr<DeviceUnit> Unit(const ConfigField& field) {
+  absl::StatusOr<DeviceUnit> Unit(const config::Field& field) {
     SKIFF_RETURN_IF_ERROR(field.CheckKeys({"id", "files"}));
     DeviceUnit out;
     SKIFF_ASSIGN_OR_RETURN(out.files, Files(field.Member("files"), /*shared=*/false));
@@ -83,10 +84,10 @@ class DevicesParser {
     return out;
   }
 
-  absl::StatusOr<std::vector<DeviceFile>> Files(const ConfigField& field, bool shared) {
+  absl::StatusOr<std::vector<DeviceFile>> Files(const config::Field& field, bool shared) {
     SKIFF_ASSIGN_OR_RETURN(const auto items, field.Items());
     std::vector<DeviceFile> out;
-    for (const ConfigField& item : items) {
+    for (const config::Field& item : items) {
       DeviceFile& file = out.emplace_back();
       if (item.is_string()) {
         SKIFF_ASSIGN_OR_RETURN(file.host_path, item.Path());
@@ -103,7 +104,7 @@ class DevicesParser {
   }
 
   // Compares device numbers, because several paths can lead to one device.
-  absl::Status Claim(const ConfigField& field, const DeviceFile& file, bool shared) {
+  absl::Status Claim(const config::Field& field, const DeviceFile& file, bool shared) {
     const absl::StatusOr<runtime::Device> device = InspectDevice(file);
     if (!device.ok()) return Annotate(device.status(), field.place());
     if (!absl::StartsWith(file.container_path, "/dev/")) {
@@ -122,7 +123,7 @@ class DevicesParser {
     return absl::OkStatus();
   }
 
-  static absl::StatusOr<runtime::Mount> HostMount(const ConfigField& field) {
+  static absl::StatusOr<runtime::Mount> HostMount(const config::Field& field) {
     SKIFF_RETURN_IF_ERROR(field.CheckKeys({"hostPath", "containerPath", "readOnly"}));
     runtime::Mount out;
     SKIFF_ASSIGN_OR_RETURN(out.source, field.Member("hostPath").Path());
@@ -138,7 +139,7 @@ class DevicesParser {
 };
 
 absl::StatusOr<DeviceConfig> ParseDevicesFile(const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue root, ReadConfigFile(path));
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue root, config::ReadDocument(path));
   return DevicesParser().Parse({&root, ""});
 }
 

@@ -14,7 +14,8 @@
 #include "absl/strings/str_split.h"
 #include "api/quantity.h"
 #include "base/status.h"
-#include "node/config/config_file.h"
+#include "config/document.h"
+#include "config/field.h"
 
 namespace skiff::node {
 namespace {
@@ -59,15 +60,15 @@ const char* SettingProblem(const std::string& key, const std::string& value) {
   return nullptr;
 }
 
-// Unlike ConfigField::Text, this takes booleans and several lines.
-absl::StatusOr<std::string> RuleScalar(const ConfigField& field) {
+// Unlike config::Field::Text, this takes booleans and several lines.
+absl::StatusOr<std::string> RuleScalar(const config::Field& field) {
   if (!field.present() || field.value().is_array() || field.value().is_object()) {
     return field.Error("must be a string, a number or a boolean");
   }
   return field.is_string() ? field.value().text() : field.value().ToString();
 }
 
-absl::StatusOr<api::LabelSelector> ParseRuleLabels(const ConfigField& field) {
+absl::StatusOr<api::LabelSelector> ParseRuleLabels(const config::Field& field) {
   if (field.is_string()) {
     auto selector = api::LabelSelector::Parse(field.value().text());
     if (selector.ok()) return selector;
@@ -81,12 +82,12 @@ absl::StatusOr<api::LabelSelector> ParseRuleLabels(const ConfigField& field) {
   return api::LabelSelector::FromMap(labels);
 }
 
-absl::Status ParseRuleMatch(const ConfigField& match, PodRule* rule) {
+absl::Status ParseRuleMatch(const config::Field& match, PodRule* rule) {
   SKIFF_RETURN_IF_ERROR(match.CheckKeys({"image", "labels", "owner", "namespace", "container"}));
   // An empty condition is more likely a mistake than a wish to match every pod.
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> keys, match.Keys());
   for (const std::string& key : keys) {
-    const ConfigField field = match.Member(key);
+    const config::Field field = match.Member(key);
     if (!field.present() || (field.is_string() && field.value().text().empty())) {
       return field.Error("is empty; leave it out to match everything");
     }
@@ -106,11 +107,11 @@ absl::Status ParseRuleMatch(const ConfigField& match, PodRule* rule) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<PodRule> ParsePodRule(const ConfigField& field) {
+absl::StatusOr<PodRule> ParsePodRule(const config::Field& field) {
   SKIFF_RETURN_IF_ERROR(field.CheckKeys({"match", "set"}));
   PodRule rule;
   SKIFF_RETURN_IF_ERROR(ParseRuleMatch(field.Member("match"), &rule));
-  const ConfigField set = field.Member("set");
+  const config::Field set = field.Member("set");
   SKIFF_RETURN_IF_ERROR(set.CheckKeys(
       std::vector<absl::string_view>(std::begin(kSimulationKeys), std::end(kSimulationKeys))));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> keys, set.Keys());
@@ -126,12 +127,12 @@ absl::StatusOr<PodRule> ParsePodRule(const ConfigField& field) {
 absl::StatusOr<std::vector<PodRule>> ReadPodRules(const std::string& path) {
   std::vector<PodRule> rules;
   if (path.empty()) return rules;
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue document, ReadConfigFile(path));
-  const ConfigField root(&document, "");
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue document, config::ReadDocument(path));
+  const config::Field root(&document, "");
   if (document.is_array()) return root.Error("must be a mapping; put the list under \"rules:\"");
   SKIFF_RETURN_IF_ERROR(root.CheckKeys({"rules"}));
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<ConfigField> items, root.Member("rules").Items());
-  for (const ConfigField& item : items) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<config::Field> items, root.Member("rules").Items());
+  for (const config::Field& item : items) {
     SKIFF_ASSIGN_OR_RETURN(rules.emplace_back(), ParsePodRule(item));
   }
   return rules;

@@ -10,42 +10,20 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "api/codec.h"
 #include "api/json_value.h"
 #include "base/read_file.h"
 #include "base/status.h"
+#include "config/document.h"
+#include "config/field.h"
 
 namespace skiff::node {
 namespace {
 
 // Returns the member `name`, or null, which has no members.
 const api::JsonValue& MemberOrNull(const api::JsonValue& object, absl::string_view name) {
-  static const auto* const kNull = new api::JsonValue();
-  const api::JsonValue* found = object.Find(name);
-  return found != nullptr ? *found : *kNull;
-}
-
-// `known`: the fields that the mapping may have; empty: any.
-absl::Status CheckRegistriesMapping(const api::JsonValue& value, const std::string& path,
-                                    const std::vector<absl::string_view>& known = {}) {
-  if (!value.is_object() && !value.is_null()) {
-    return absl::InvalidArgumentError(path + " must be a mapping");
-  }
-  for (const auto& [name, member] : value.entries()) {
-    if (known.empty() || std::find(known.begin(), known.end(), name) != known.end()) continue;
-    return absl::InvalidArgumentError(absl::StrCat(path, " has an unknown field \"", name,
-                                                   "\"; it takes ", absl::StrJoin(known, ", ")));
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<bool> RegistriesFlag(const api::JsonValue& object, const std::string& name) {
-  const api::JsonValue& value = MemberOrNull(object, name);
-  if (value.is_null() || value.type() == api::JsonValue::Type::kBool) return value.boolean();
-  return absl::InvalidArgumentError(name + " must be true or false");
+  return config::Field(object.Find(name), "").value();
 }
 
 // An entry of Docker's config.json, or the `auth` of registries.yaml.
@@ -72,50 +50,47 @@ absl::StatusOr<runtime::RegistryCredential> DockerCredential(const api::JsonValu
   return out;
 }
 
-absl::StatusOr<runtime::RegistryConfig::Mirror> ReadMirror(const api::JsonValue& value,
-                                                           const std::string& path) {
-  SKIFF_RETURN_IF_ERROR(CheckRegistriesMapping(value, path, {"endpoint", "rewrite"}));
+absl::StatusOr<runtime::RegistryConfig::Mirror> ReadMirror(const config::Field& mirror) {
+  SKIFF_RETURN_IF_ERROR(mirror.CheckKeys({"endpoint", "rewrite"}));
   runtime::RegistryConfig::Mirror out;
-  const api::JsonValue& endpoints = MemberOrNull(value, "endpoint");
-  if (!endpoints.is_array() && !endpoints.is_null()) {
-    return absl::InvalidArgumentError(path + ".endpoint must be a list of URLs");
+  const auto endpoints = mirror.Member("endpoint").Items();
+  if (!endpoints.ok()) return mirror.Member("endpoint").Error("must be a list of URLs");
+  for (const config::Field& endpoint : *endpoints) out.endpoints.push_back(endpoint.value().text());
+  const config::Field rewrites = mirror.Member("rewrite");
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> patterns, rewrites.Keys());
+  for (const std::string& pattern : patterns) {
+    out.rewrites.emplace_back(pattern, rewrites.value().TextOf(pattern));
   }
-  for (const api::JsonValue& endpoint : endpoints.items()) out.endpoints.push_back(endpoint.text());
-  const api::JsonValue& rewrites = MemberOrNull(value, "rewrite");
-  SKIFF_RETURN_IF_ERROR(CheckRegistriesMapping(rewrites, path + ".rewrite"));
-  for (const auto& [pattern, to] : rewrites.entries())
-    out.rewrites.emplace_back(pattern, to.text());
   return out;
 }
 
-absl::StatusOr<runtime::RegistryConfig::Host> ReadRegistryHost(const api::JsonValue& value,
-                                                               const std::string& path,
+absl::StatusOr<runtime::RegistryConfig::Host> ReadRegistryHost(const config::Field& host,
                                                                const std::filesystem::path& dir) {
-  const api::JsonValue& auth = MemberOrNull(value, "auth");
-  const api::JsonValue& tls = MemberOrNull(value, "tls");
-  SKIFF_RETURN_IF_ERROR(CheckRegistriesMapping(value, path, {"auth", "tls"}));
-  SKIFF_RETURN_IF_ERROR(CheckRegistriesMapping(
-      auth, path + ".auth",
-      {"username", "password", "auth", "token", "identity_token", "identitytoken"}));
-  SKIFF_RETURN_IF_ERROR(CheckRegistriesMapping(
-      tls, path + ".tls", {"ca_file", "cert_file", "key_file", "insecure_skip_verify"}));
+  constexpr char kInsecure[] = "insecure_skip_verify";
+  const config::Field auth = host.Member("auth");
+  const config::Field tls = host.Member("tls");
+  SKIFF_RETURN_IF_ERROR(host.CheckKeys({"auth", "tls"}));
+  SKIFF_RETURN_IF_ERROR(
+      auth.CheckKeys({"username", "password", "auth", "token", "identity_token", "identitytoken"}));
+  SKIFF_RETURN_IF_ERROR(tls.CheckKeys({"ca_file", "cert_file", "key_file", kInsecure}));
   runtime::RegistryConfig::Host out;
-  SKIFF_ASSIGN_OR_RETURN(out.credential, DockerCredential(auth));
-  SKIFF_ASSIGN_OR_RETURN(out.tls.insecure, RegistriesFlag(tls, "insecure_skip_verify"));
-  out.has_tls = !tls.entries().empty();
+  SKIFF_ASSIGN_OR_RETURN(out.credential, DockerCredential(auth.value()));
+  SKIFF_ASSIGN_OR_RETURN(out.tls.insecure, tls.Member(kInsecure).Named(kInsecure).Flag(false));
+  out.has_tls = !tls.value().entries().empty();
   for (const auto& [field, pem] : {std::pair("ca_file", &out.tls.ca_pem),
                                    std::pair("cert_file", &out.tls.identity.certificate_pem),
                                    std::pair("key_file", &out.tls.identity.key_pem)}) {
-    if (tls.TextOf(field).empty()) continue;
-    const auto text = ReadFileContents(dir / tls.TextOf(field));
+    if (tls.value().TextOf(field).empty()) continue;
+    const auto text = ReadFileContents(dir / tls.value().TextOf(field));
     if (!text.ok() || !absl::StrContains(*text, "-----BEGIN ")) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          path, ".tls.", field, ": ", text.ok() ? "the file is not PEM" : text.status().message()));
+      return absl::InvalidArgumentError(
+          absl::StrCat(tls.place(), ".", field, ": ",
+                       text.ok() ? "the file is not PEM" : text.status().message()));
     }
     *pem = *text;
   }
   if (out.tls.identity.certificate_pem.empty() != out.tls.identity.key_pem.empty()) {
-    return absl::InvalidArgumentError(path + ".tls needs both cert_file and key_file, or neither");
+    return tls.Error("needs both cert_file and key_file, or neither");
   }
   return out;
 }
@@ -126,28 +101,26 @@ absl::string_view WithoutUrlScheme(absl::string_view key) {
 
 absl::StatusOr<runtime::RegistryConfig> ParseRegistriesFile(const std::string& path) {
   constexpr char kNoFallback[] = "disable-default-registry-endpoint";
-  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, ReadFileContents(path));
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(yaml));
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue document,
+                         config::ReadDocument(path, {.read_as_written = false}));
+  const config::Field root(&document, "");
+  SKIFF_RETURN_IF_ERROR(root.CheckKeys({"mirrors", "configs", kNoFallback}));
+  SKIFF_ASSIGN_OR_RETURN(const bool no_fallback, root.Member(kNoFallback).Flag(false));
   runtime::RegistryConfig out;
-  if (documents.empty()) return out;
-  if (documents.size() > 1) return absl::InvalidArgumentError("it must hold one YAML document");
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue root, api::JsonValue::Parse(documents[0]));
-  SKIFF_RETURN_IF_ERROR(
-      CheckRegistriesMapping(root, "the document", {"mirrors", "configs", kNoFallback}));
-  SKIFF_ASSIGN_OR_RETURN(const bool no_fallback, RegistriesFlag(root, kNoFallback));
   out.fall_back_to_registry = !no_fallback;
   const auto host_of = [](absl::string_view key) {
     return CanonicalRegistry(absl::StripSuffix(WithoutUrlScheme(key), "/"));
   };
-  SKIFF_RETURN_IF_ERROR(CheckRegistriesMapping(MemberOrNull(root, "mirrors"), "mirrors"));
-  for (const auto& [name, value] : MemberOrNull(root, "mirrors").entries()) {
-    SKIFF_ASSIGN_OR_RETURN(out.mirrors[host_of(name)], ReadMirror(value, "mirrors." + name));
+  const config::Field mirrors = root.Member("mirrors");
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> mirrored, mirrors.Keys());
+  for (const std::string& name : mirrored) {
+    SKIFF_ASSIGN_OR_RETURN(out.mirrors[host_of(name)], ReadMirror(mirrors.Member(name)));
   }
   const std::filesystem::path dir = std::filesystem::path(path).parent_path();
-  SKIFF_RETURN_IF_ERROR(CheckRegistriesMapping(MemberOrNull(root, "configs"), "configs"));
-  for (const auto& [name, value] : MemberOrNull(root, "configs").entries()) {
-    SKIFF_ASSIGN_OR_RETURN(out.hosts[host_of(name)],
-                           ReadRegistryHost(value, "configs." + name, dir));
+  const config::Field hosts = root.Member("configs");
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> configured, hosts.Keys());
+  for (const std::string& name : configured) {
+    SKIFF_ASSIGN_OR_RETURN(out.hosts[host_of(name)], ReadRegistryHost(hosts.Member(name), dir));
   }
   SKIFF_RETURN_IF_ERROR(out.Validate());
   return out;

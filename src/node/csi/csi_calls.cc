@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "grpc/status.h"
 #include "node/csi/csi.pb.h"
 
 namespace skiff::node {
@@ -51,7 +52,7 @@ absl::Status CsiCalls::CallDriver(const std::string& socket, const std::string& 
                                   const google::protobuf::MessageLite& request) {
   const absl::Status status =
       Await([&](Done done) {
-        GrpcClient& driver = drivers_.try_emplace(socket, loop_, socket).first->second;
+        grpc::UnixClient& driver = drivers_.try_emplace(socket, loop_, socket).first->second;
         driver.Call<csi::Empty>(
             "/csi.v1.Node/" + method, request, kCsiCallTimeout,
             [done = std::move(done)](const absl::StatusOr<csi::Empty>& response) {
@@ -60,7 +61,7 @@ absl::Status CsiCalls::CallDriver(const std::string& socket, const std::string& 
             });
       }).status();
   if (status.ok()) return status;
-  return absl::Status(status.code(), absl::StrCat(method, ": ", DescribeGrpcError(status)));
+  return absl::Status(status.code(), absl::StrCat(method, ": ", grpc::DescribeError(status)));
 }
 
 void CsiCalls::Cancel() {

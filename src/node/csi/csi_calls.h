@@ -11,7 +11,7 @@
 
 #include "base/mutex.h"
 #include "client/client.h"
-#include "node/plugins/grpc_client.h"
+#include "grpc/unix_client.h"
 
 namespace skiff::node {
 
@@ -38,7 +38,7 @@ class CsiCalls : public std::enable_shared_from_this<CsiCalls> {
 
   client::Client* const client_;
   UvExecutor* const loop_;
-  std::map<std::string, GrpcClient> drivers_;  // By socket. Belongs to the loop.
+  std::map<std::string, grpc::UnixClient> drivers_;  // By socket. Belongs to the loop.
   Mutex mutex_;
   CondVar changed_;
   bool cancelled_ = false;  // Written on the loop with `mutex_` held.

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "api/local_path.h"
+#include "grpc/status.h"
 #include "node/csi/csi.pb.h"
 
 namespace skiff::node {
@@ -17,7 +18,7 @@ bool IsCsiVersionOne(absl::string_view version) {
 }
 
 absl::Status CsiRegistrationError(absl::string_view method, const absl::Status& status) {
-  return absl::UnavailableError(absl::StrCat(method, ": ", DescribeGrpcError(status)));
+  return absl::UnavailableError(absl::StrCat(method, ": ", grpc::DescribeError(status)));
 }
 
 }  // namespace
@@ -32,7 +33,7 @@ void CsiDrivers::Register(const RegisteredPlugin& plugin, std::function<void(abs
   CsiDriver driver;
   driver.socket = plugin.endpoint;
   driver.sees_standard_paths = plugin.endpoint_is_mapped;
-  auto& client = asking_[plugin.name] = std::make_unique<GrpcClient>(loop_, plugin.endpoint);
+  auto& client = asking_[plugin.name] = std::make_unique<grpc::UnixClient>(loop_, plugin.endpoint);
   client->Call<csi::NodeInfo>(
       "/csi.v1.Node/NodeGetInfo", csi::Empty(), kCsiRegistrationTimeout,
       [this, name = plugin.name, driver,

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "node/plugins/grpc_client.h"
+#include "grpc/unix_client.h"
 #include "node/plugins/plugin_registry.h"
 
 namespace skiff::node {
@@ -48,7 +48,8 @@ class CsiDrivers final : public PluginHandler {
   const NodeContext& node_;
   UvExecutor* const loop_;
   const std::function<void(const std::string&)> changed_;
-  std::map<std::string, std::unique_ptr<GrpcClient>> asking_;  // By driver, while it registers.
+  std::map<std::string, std::unique_ptr<grpc::UnixClient>>
+      asking_;  // By driver, while it registers.
   CsiDriverMap registered_;
 };
 

@@ -10,12 +10,14 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "api/codec.h"
 #include "base/list_directory.h"
-#include "base/read_file.h"
-#include "node/config/config_file.h"
+#include "base/status.h"
+#include "config/document.h"
+#include "config/field.h"
 #include "node/devices/host_files.h"
+#include "runtime/linux/mounts.h"
 
 namespace skiff::node {
 namespace {
@@ -31,7 +33,7 @@ struct CdiSpecFile {
 
 struct CdiDevice {
   const CdiSpecFile* file;
-  ConfigField edits;
+  config::Field edits;
   std::string conflict = "";  // Another file of the same directory that has the device.
 };
 
@@ -67,13 +69,13 @@ class CdiIndex {
 
  private:
   absl::Status Read(const std::string& directory, const std::string& path) {
-    SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadFileContents(path));
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(text));
-    if (documents.size() != 1) return absl::InvalidArgumentError("it must hold one document");
-    SKIFF_ASSIGN_OR_RETURN(api::JsonValue document, api::JsonValue::Parse(documents[0]));
+    constexpr config::DocumentRules kRules = {.count_error = "it must hold one document",
+                                              .may_be_empty = false,
+                                              .read_as_written = false};
+    SKIFF_ASSIGN_OR_RETURN(api::JsonValue document, config::ReadDocument(path, kRules));
     const CdiSpecFile& file =
         files_.emplace_back(CdiSpecFile{directory, path, std::move(document)});
-    const ConfigField root(&file.document, "");
+    const config::Field root(&file.document, "");
     SKIFF_RETURN_IF_ERROR(
         root.CheckKeys({"cdiVersion", "kind", "annotations", "devices", "containerEdits"}));
     SKIFF_ASSIGN_OR_RETURN(const std::string version, root.Member("cdiVersion").Text());
@@ -82,9 +84,10 @@ class CdiIndex {
     }
     SKIFF_ASSIGN_OR_RETURN(const std::string kind, root.Member("kind").Text());
     if (!absl::StrContains(kind, '/')) return root.Member("kind").Error("must be VENDOR/CLASS");
-    SKIFF_ASSIGN_OR_RETURN(const std::vector<ConfigField> devices, root.Member("devices").Items());
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<config::Field> devices,
+                           root.Member("devices").Items());
     std::vector<std::pair<std::string, CdiDevice>> found;
-    for (const ConfigField& device : devices) {
+    for (const config::Field& device : devices) {
       SKIFF_RETURN_IF_ERROR(device.CheckKeys({"name", "annotations", "containerEdits"}));
       SKIFF_ASSIGN_OR_RETURN(const std::string name, device.Member("name").Text());
       found.emplace_back(absl::StrCat(kind, "=", name),
@@ -107,17 +110,17 @@ class CdiIndex {
   std::string problems_;
 };
 
-absl::StatusOr<uint32_t> CdiNumber(const ConfigField& field, uint32_t fallback) {
+absl::StatusOr<uint32_t> CdiNumber(const config::Field& field, uint32_t fallback) {
   if (!field.present()) return fallback;
   uint32_t number = 0;
   if (absl::SimpleAtoi(field.value().text(), &number)) return number;
   return field.Error("must be a number from 0 to 4294967295");
 }
 
-absl::StatusOr<std::vector<std::string>> CdiStrings(const ConfigField& list) {
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<ConfigField> items, list.Items());
+absl::StatusOr<std::vector<std::string>> CdiStrings(const config::Field& list) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<config::Field> items, list.Items());
   std::vector<std::string> out;
-  for (const ConfigField& item : items) {
+  for (const config::Field& item : items) {
     // Unlike Text(), this allows several lines.
     if (item.is_string() && !absl::StrContains(item.value().text(), '\0')) {
       out.push_back(item.value().text());
@@ -128,7 +131,7 @@ absl::StatusOr<std::vector<std::string>> CdiStrings(const ConfigField& list) {
   return out;
 }
 
-absl::Status ApplyCdiEnv(const ConfigField& list, runtime::ContainerSpec* spec) {
+absl::Status ApplyCdiEnv(const config::Field& list, runtime::ContainerSpec* spec) {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> variables, CdiStrings(list));
   for (const std::string& text : variables) {
     const std::pair<std::string, std::string> variable =
@@ -142,7 +145,7 @@ absl::Status ApplyCdiEnv(const ConfigField& list, runtime::ContainerSpec* spec) 
   return absl::OkStatus();
 }
 
-absl::Status ApplyCdiDeviceNode(const ConfigField& node, runtime::ContainerSpec* spec) {
+absl::Status ApplyCdiDeviceNode(const config::Field& node, runtime::ContainerSpec* spec) {
   SKIFF_RETURN_IF_ERROR(node.CheckKeys(
       {"path", "hostPath", "type", "major", "minor", "fileMode", "permissions", "uid", "gid"}));
   SKIFF_ASSIGN_OR_RETURN(const std::string path, node.Member("path").Path());
@@ -171,7 +174,7 @@ absl::Status ApplyCdiDeviceNode(const ConfigField& node, runtime::ContainerSpec*
   return AddDeviceNode(std::move(device), path, permissions, spec);
 }
 
-absl::Status ApplyCdiMount(const ConfigField& field, runtime::ContainerSpec* spec) {
+absl::Status ApplyCdiMount(const config::Field& field, runtime::ContainerSpec* spec) {
   SKIFF_RETURN_IF_ERROR(field.CheckKeys({"hostPath", "containerPath", "options", "type"}));
   runtime::Mount mount;
   SKIFF_ASSIGN_OR_RETURN(mount.target, field.Member("containerPath").Path());
@@ -199,7 +202,7 @@ absl::Status ApplyCdiMount(const ConfigField& field, runtime::ContainerSpec* spe
 // Hooks by their position in a container's start, and then in the order of the specifications.
 using CdiHooks = std::multimap<ptrdiff_t, runtime::OciHook>;
 
-absl::Status ReadCdiHook(const ConfigField& field, CdiHooks* hooks) {
+absl::Status ReadCdiHook(const config::Field& field, CdiHooks* hooks) {
   SKIFF_RETURN_IF_ERROR(field.CheckKeys({"hookName", "path", "args", "env", "timeout"}));
   const std::vector<std::string> stages = {"prestart", "createRuntime", "createContainer",
                                            "startContainer"};
@@ -219,19 +222,19 @@ absl::Status ReadCdiHook(const ConfigField& field, CdiHooks* hooks) {
   return absl::OkStatus();
 }
 
-absl::Status ApplyCdiEdits(const ConfigField& edits, runtime::ContainerSpec* spec,
+absl::Status ApplyCdiEdits(const config::Field& edits, runtime::ContainerSpec* spec,
                            CdiHooks* hooks) {
   SKIFF_RETURN_IF_ERROR(
       edits.CheckKeys({"env", "deviceNodes", "mounts", "hooks", "additionalGids"}));
   SKIFF_RETURN_IF_ERROR(ApplyCdiEnv(edits.Member("env"), spec));
   SKIFF_ASSIGN_OR_RETURN(const auto nodes, edits.Member("deviceNodes").Items());
-  for (const ConfigField& node : nodes) SKIFF_RETURN_IF_ERROR(ApplyCdiDeviceNode(node, spec));
+  for (const config::Field& node : nodes) SKIFF_RETURN_IF_ERROR(ApplyCdiDeviceNode(node, spec));
   SKIFF_ASSIGN_OR_RETURN(const auto mounts, edits.Member("mounts").Items());
-  for (const ConfigField& mount : mounts) SKIFF_RETURN_IF_ERROR(ApplyCdiMount(mount, spec));
+  for (const config::Field& mount : mounts) SKIFF_RETURN_IF_ERROR(ApplyCdiMount(mount, spec));
   SKIFF_ASSIGN_OR_RETURN(const auto listed_hooks, edits.Member("hooks").Items());
-  for (const ConfigField& hook : listed_hooks) SKIFF_RETURN_IF_ERROR(ReadCdiHook(hook, hooks));
+  for (const config::Field& hook : listed_hooks) SKIFF_RETURN_IF_ERROR(ReadCdiHook(hook, hooks));
   SKIFF_ASSIGN_OR_RETURN(const auto groups, edits.Member("additionalGids").Items());
-  for (const ConfigField& group : groups) {
+  for (const config::Field& group : groups) {
     SKIFF_ASSIGN_OR_RETURN(const uint32_t gid, CdiNumber(group, 0));
     if (gid != 0) spec->supplemental_groups.push_back(gid);  // The specification excludes root's.
   }
@@ -251,7 +254,7 @@ absl::Status InjectCdiDevices(const std::vector<std::string>& names, runtime::Co
     if (!devices.insert(device).second) continue;
     absl::Status applied;
     if (files.insert(device->file).second) {
-      const ConfigField root(&device->file->document, "");
+      const config::Field root(&device->file->document, "");
       applied = ApplyCdiEdits(root.Member("containerEdits"), spec, &hooks);
     }
     if (applied.ok()) applied = ApplyCdiEdits(device->edits, spec, &hooks);

@@ -9,10 +9,11 @@
 #include "api/pod_resources.h"
 #include "base/read_file.h"
 #include "base/status.h"
+#include "grpc/status.h"
+#include "grpc/unix_client.h"
 #include "node/devices/device_assignment.h"
 #include "node/devices/device_plugin.pb.h"
 #include "node/devices/plugin_edits.h"
-#include "node/plugins/grpc_client.h"
 #include "node/volumes/volumes.h"
 #include "runtime/linux/records.h"
 
@@ -232,16 +233,16 @@ class DeviceAllocator::Preparation : public std::enable_shared_from_this<Prepara
   // An error ends the preparation.
   template <typename Response>
   void Call(const DevicePlugin& plugin, const std::string& resource, const std::string& method,
-            const GrpcClient::Request& request, std::function<void(const Response&)> then) {
-    client_ = std::make_unique<GrpcClient>(owner_.loop_, plugin.socket);
+            const grpc::UnixClient::Request& request, std::function<void(const Response&)> then) {
+    client_ = std::make_unique<grpc::UnixClient>(owner_.loop_, plugin.socket);
     client_->Call<Response>(
         "/v1beta1.DevicePlugin/" + method, request, kPluginCallTimeout,
         [this, resource, method, then = std::move(then)](const absl::StatusOr<Response>& response) {
           if (method == "GetPreferredAllocation") owner_.consulted_.erase(resource);
           if (response.ok()) return then(*response);
-          Finish(
-              absl::UnknownError(absl::StrCat(method, " of the device plugin of ", resource,
-                                              " failed: ", DescribeGrpcError(response.status()))));
+          Finish(absl::UnknownError(
+              absl::StrCat(method, " of the device plugin of ", resource,
+                           " failed: ", grpc::DescribeError(response.status()))));
         });
   }
 
@@ -265,7 +266,7 @@ class DeviceAllocator::Preparation : public std::enable_shared_from_this<Prepara
   const std::shared_ptr<PodAllocations> after_ = std::make_shared<PodAllocations>();
   std::map<std::string, std::set<std::string>> kept_;  // By resource: not for later containers.
   std::optional<deviceplugin::DeviceIds> preferred_;   // For the next demand.
-  std::unique_ptr<GrpcClient> client_;
+  std::unique_ptr<grpc::UnixClient> client_;
   Executor::TimerId timer_ = 0;
 
   friend class DeviceAllocator;

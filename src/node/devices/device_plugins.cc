@@ -12,9 +12,9 @@
 #include "api/pod_resources.h"
 #include "base/list_directory.h"
 #include "base/status.h"
+#include "grpc/unix_client.h"
+#include "grpc/unix_server.h"
 #include "node/devices/device_plugin.pb.h"
-#include "node/plugins/grpc_client.h"
-#include "node/plugins/grpc_server.h"
 
 namespace skiff::node {
 namespace {
@@ -41,13 +41,13 @@ void RemovePluginSockets(const std::string& dir) {
 
 struct DevicePlugins::Connection {
   Connection(UvExecutor* executor, const std::string& socket)
-      : loop(executor), client(std::make_unique<GrpcClient>(executor, socket)) {
+      : loop(executor), client(std::make_unique<grpc::UnixClient>(executor, socket)) {
     plugin.socket = socket;
   }
   ~Connection() { loop->Cancel(timer); }
 
   UvExecutor* const loop;
-  std::unique_ptr<GrpcClient> client;  // Null once the plugin has stopped.
+  std::unique_ptr<grpc::UnixClient> client;  // Null once the plugin has stopped.
   DevicePlugin plugin;
   Executor::TimerId timer = 0;
   // While it registers.
@@ -124,7 +124,7 @@ bool DevicePlugins::IsOutdated(const corev1::Node& node) const {
 void DevicePlugins::OnKubeletDir(const std::string& dir) {
   dir_ = dir + "/device-plugins";
   RemovePluginSockets(dir_);
-  const auto serve = [this](const std::string& bytes, const GrpcServer::Reply& reply) {
+  const auto serve = [this](const std::string& bytes, const grpc::UnixServer::Reply& reply) {
     deviceplugin::RegisterRequest request;
     if (!request.ParseFromString(bytes) || request.endpoint().empty()) {
       return reply(absl::InvalidArgumentError("the request is malformed or names no endpoint"));
@@ -138,8 +138,9 @@ void DevicePlugins::OnKubeletDir(const std::string& dir) {
                reply(result);
              });
   };
-  server_ = std::make_unique<GrpcServer>(
-      loop_, std::map<std::string, GrpcServer::Handler>{{"/v1beta1.Registration/Register", serve}});
+  server_ = std::make_unique<grpc::UnixServer>(
+      loop_,
+      std::map<std::string, grpc::UnixServer::Handler>{{"/v1beta1.Registration/Register", serve}});
   Listen();
 }
 

@@ -15,9 +15,11 @@
 
 #include "node/plugins/plugin_registry.h"
 
-namespace skiff::node {
+namespace skiff::grpc {
+class UnixServer;
+}  // namespace skiff::grpc
 
-class GrpcServer;
+namespace skiff::node {
 
 struct DevicePlugin {
   std::string socket;
@@ -66,7 +68,7 @@ class DevicePlugins final : public PluginHandler {
   UvExecutor* const loop_;
   const std::function<void()> on_change_;
   std::string dir_;  // The real device-plugins directory; empty until it is in use.
-  std::unique_ptr<GrpcServer> server_;
+  std::unique_ptr<grpc::UnixServer> server_;
   Executor::TimerId listen_timer_ = 0;
   Connections registering_;
   Connections registered_;

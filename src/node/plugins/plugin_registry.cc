@@ -12,8 +12,8 @@
 #include "base/list_directory.h"
 #include "base/run_on_loop.h"
 #include "base/status.h"
-#include "network/dns/sockets.h"
-#include "node/plugins/grpc_client.h"
+#include "base/watched_socket.h"
+#include "grpc/unix_client.h"
 #include "node/plugins/registration.pb.h"
 #include "node/volumes/host_paths.h"
 
@@ -30,7 +30,7 @@ constexpr absl::Duration kRegistryPollInterval = absl::Seconds(1);
 struct PluginRegistry::Socket {
   Socket(UvExecutor* loop, const std::string& path) : client(loop, path) {}
 
-  GrpcClient client;
+  grpc::UnixClient client;
   std::string identity;  // Tells this file from a later one at the same path.
   PluginKey plugin;      // Empty until GetInfo has succeeded.
   absl::Duration delay = kRegistrationBackoff.first;
@@ -77,8 +77,7 @@ absl::Status PluginRegistry::OpenWatch() {
     while (read(inotify_->fd(), events, sizeof events) > 0) continue;
     Scan();
   };
-  SKIFF_ASSIGN_OR_RETURN(inotify_,
-                         network::dns::WatchedSocket::Open(std::move(fd), loop_, on_events));
+  SKIFF_ASSIGN_OR_RETURN(inotify_, WatchedSocket::Open(std::move(fd), loop_, on_events));
   inotify_->Watch(true, false);
   return absl::OkStatus();
 }

@@ -14,7 +14,7 @@
 #include "base/uv_executor.h"
 #include "node/pods/node_context.h"
 
-namespace skiff::network::dns {
+namespace skiff {
 class WatchedSocket;
 }
 
@@ -78,7 +78,7 @@ class PluginRegistry {
   UvExecutor* const loop_;
   std::map<std::string, PluginHandler*> handlers_;  // By type.
   std::string dir_;                                 // Empty until it is watched.
-  std::unique_ptr<network::dns::WatchedSocket> inotify_;
+  std::unique_ptr<WatchedSocket> inotify_;
   Executor::TimerId scan_timer_ = 0;          // Set while the directory has to be polled.
   std::map<std::string, SocketPtr> sockets_;  // By path.
   std::map<PluginKey, std::string> newest_;   // The socket that each plugin last registered from.

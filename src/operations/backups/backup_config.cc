@@ -4,19 +4,22 @@
 #include <filesystem>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/clock.h"
 #include "base/percent_encode.h"
 #include "base/read_file.h"
+#include "base/status.h"
+#include "config/document.h"
+#include "config/field.h"
 #include "http/client.h"
-#include "node/config/config_file.h"
 
 namespace skiff::operations {
 namespace {
 
-absl::StatusOr<size_t> BackupNumber(const node::ConfigField& field, const char* fallback,
-                                    size_t least, size_t most) {
+absl::StatusOr<size_t> BackupNumber(const config::Field& field, const char* fallback, size_t least,
+                                    size_t most) {
   size_t value = 0;
   if (absl::SimpleAtoi(field.Text(fallback).value_or(""), &value) && value >= least &&
       value <= most) {
@@ -26,8 +29,8 @@ absl::StatusOr<size_t> BackupNumber(const node::ConfigField& field, const char* 
 }
 
 // Reads a profile of a file in the format of ~/.aws/credentials.
-absl::Status ReadS3CredentialsFile(const node::ConfigField& s3, S3Config* out) {
-  const node::ConfigField field = s3.Member("credentialsFile");
+absl::Status ReadS3CredentialsFile(const config::Field& s3, S3Config* out) {
+  const config::Field field = s3.Member("credentialsFile");
   if (s3.Member("accessKeyID").present()) return field.Error("cannot be used with accessKeyID");
   SKIFF_ASSIGN_OR_RETURN(const std::string path, field.Path());
   SKIFF_ASSIGN_OR_RETURN(const std::string profile, s3.Member("profile").Text("default"));
@@ -52,7 +55,7 @@ absl::Status ReadS3CredentialsFile(const node::ConfigField& s3, S3Config* out) {
       absl::StrCat("needs aws_access_key_id and aws_secret_access_key under [", profile, "]"));
 }
 
-absl::Status ReadS3Credentials(const node::ConfigField& s3, S3Config* out) {
+absl::Status ReadS3Credentials(const config::Field& s3, S3Config* out) {
   if (s3.Member("credentialsFile").present()) return ReadS3CredentialsFile(s3, out);
   if (s3.Member("profile").present()) return s3.Member("profile").Error("needs credentialsFile");
   const bool in_file = s3.Member("accessKeyID").present();
@@ -69,7 +72,7 @@ absl::Status ReadS3Credentials(const node::ConfigField& s3, S3Config* out) {
       "credentialsFile");
 }
 
-absl::StatusOr<S3Config> ReadS3Config(const node::ConfigField& s3) {
+absl::StatusOr<S3Config> ReadS3Config(const config::Field& s3) {
   SKIFF_RETURN_IF_ERROR(s3.CheckKeys({"endpoint", "bucket", "prefix", "region", "accessKeyID",
                                       "secretAccessKey", "sessionToken", "credentialsFile",
                                       "profile", "caFile", "virtualHostedStyle", "partSizeMiB"}));
@@ -108,8 +111,8 @@ absl::StatusOr<S3Config> ReadS3Config(const node::ConfigField& s3) {
 }
 
 absl::StatusOr<BackupConfig> ParseBackupConfig(const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue json, node::ReadConfigFile(path));
-  const node::ConfigField root(&json, "");
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue json, config::ReadDocument(path));
+  const config::Field root(&json, "");
   SKIFF_RETURN_IF_ERROR(
       root.CheckKeys({"schedule", "timeZone", "keep", "images", "directory", "mountPoint", "s3"}));
   BackupConfig out;
@@ -117,7 +120,7 @@ absl::StatusOr<BackupConfig> ParseBackupConfig(const std::string& path) {
     SKIFF_ASSIGN_OR_RETURN(const std::string zone, root.Member("timeZone").Text());
     SKIFF_ASSIGN_OR_RETURN(out.zone, api::FindTimeZone(zone));
   }
-  if (const node::ConfigField field = root.Member("schedule"); field.present()) {
+  if (const config::Field field = root.Member("schedule"); field.present()) {
     SKIFF_ASSIGN_OR_RETURN(const std::string text, field.Text());
     const auto schedule = api::CronSchedule::Parse(text);
     SKIFF_RETURN_IF_ERROR(Annotate(schedule.status(), "schedule"));
@@ -139,7 +142,7 @@ absl::StatusOr<BackupConfig> ParseBackupConfig(const std::string& path) {
   } else {
     SKIFF_ASSIGN_OR_RETURN(out.directory, root.Member("directory").Path());
   }
-  if (const node::ConfigField field = root.Member("mountPoint"); field.present()) {
+  if (const config::Field field = root.Member("mountPoint"); field.present()) {
     SKIFF_ASSIGN_OR_RETURN(out.mount_point, field.Path());
     if (out.directory.empty() || !IsAtOrBelow(out.directory, out.mount_point)) {
       return field.Error("must be the path of directory or of one of its parents");

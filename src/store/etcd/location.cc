@@ -43,8 +43,8 @@ absl::StatusOr<TlsContext> MakeEtcdTls(const Location::Settings& settings) {
   return context;
 }
 
-absl::StatusOr<Endpoint> ParseEtcdUrl(absl::string_view url) {
-  Endpoint out;
+absl::StatusOr<grpc::Endpoint> ParseEtcdUrl(absl::string_view url) {
+  grpc::Endpoint out;
   absl::string_view rest = absl::StripSuffix(absl::StripAsciiWhitespace(url), "/");
   out.url = std::string(rest);
   const bool scheme =
@@ -56,6 +56,8 @@ absl::StatusOr<Endpoint> ParseEtcdUrl(absl::string_view url) {
     return absl::InvalidArgumentError(
         absl::StrCat("datastore \"", url, "\": expected https://HOST:PORT or http://HOST:PORT"));
   }
+  // With this, a member that is cut off from its cluster ends calls and watches.
+  out.metadata = {{"hasleader", "true"}};
   out.address = std::string(rest);
   out.host = std::string(absl::StripSuffix(absl::StripPrefix(rest.substr(0, colon), "["), "]"));
   return out;
@@ -69,7 +71,7 @@ absl::StatusOr<Location> Location::From(const Settings& settings) {
   out.prefix = absl::StrCat(absl::StripSuffix(settings.prefix, "/"), "/");
   std::optional<TlsContext> tls;
   for (const std::string& url : settings.urls) {
-    SKIFF_ASSIGN_OR_RETURN(Endpoint endpoint, ParseEtcdUrl(url));
+    SKIFF_ASSIGN_OR_RETURN(grpc::Endpoint endpoint, ParseEtcdUrl(url));
     if (absl::StartsWith(endpoint.url, "https://")) {
       if (!tls) {
         SKIFF_ASSIGN_OR_RETURN(tls, MakeEtcdTls(settings));

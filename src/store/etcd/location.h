@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "store/etcd/grpc_connection.h"
+#include "grpc/connection.h"
 
 namespace skiff::store::etcd {
 
@@ -27,7 +27,7 @@ struct Location {
   std::string HeadKey() const { return prefix + "head"; }
   std::string ObjectPrefix() const { return prefix + "objects/"; }
 
-  std::vector<Endpoint> endpoints;
+  std::vector<grpc::Endpoint> endpoints;
   std::string prefix;  // Ends in a slash.
 };
 

@@ -27,7 +27,7 @@ Mirror::Mirror(UvExecutor* loop, Location where, Logger logger, Listener* listen
 Mirror::~Mirror() { loop_->Cancel(retry_); }
 
 void Mirror::Connect() {
-  connection_ = std::make_unique<GrpcConnection>(
+  connection_ = std::make_unique<grpc::Connection>(
       loop_, where_.endpoints[endpoint_], [this](const absl::Status& why) { Disconnect(why); });
   connection_->Call(kRangeMethod, GetRequest(head_key_), [this](absl::StatusOr<std::string> reply) {
     Check(reply.ok() ? OnHead(*reply) : reply.status());

@@ -46,7 +46,7 @@ class Mirror {
   void Disconnect(const absl::Status& why);
 
   // Null unless the watch is running.
-  GrpcConnection* connection() const { return ready_ ? connection_.get() : nullptr; }
+  grpc::Connection* connection() const { return ready_ ? connection_.get() : nullptr; }
   // Why the last connection has failed.
   const absl::Status& error() const { return error_; }
   // The last revision that wrote the head key, and the value.
@@ -68,7 +68,7 @@ class Mirror {
   const std::string object_prefix_;
   const Logger logger_;
   Listener* const listener_;
-  std::unique_ptr<GrpcConnection> connection_;
+  std::unique_ptr<grpc::Connection> connection_;
   size_t endpoint_ = 0;
   Executor::TimerId retry_ = 0;
   absl::Status error_;

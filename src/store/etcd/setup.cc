@@ -67,11 +67,11 @@ class BlockingClient {
   void Send(absl::string_view method, const std::string& request) {
     // An idle connection that breaks is noticed by the next call.
     if (connection_ == nullptr) {
-      connection_ = std::make_unique<GrpcConnection>(&loop_, where_.endpoints[endpoint_],
-                                                     [this](absl::Status why) {
-                                                       connection_.reset();
-                                                       if (sent_) Finish(std::move(why));
-                                                     });
+      connection_ = std::make_unique<grpc::Connection>(&loop_, where_.endpoints[endpoint_],
+                                                       [this](absl::Status why) {
+                                                         connection_.reset();
+                                                         if (sent_) Finish(std::move(why));
+                                                       });
     }
     sent_ = true;
     connection_->Call(method, request, [this](absl::StatusOr<std::string> reply) {
@@ -89,7 +89,7 @@ class BlockingClient {
 
   const Location& where_;
   UvExecutor loop_{"skiff-etcd"};
-  std::unique_ptr<GrpcConnection> connection_;
+  std::unique_ptr<grpc::Connection> connection_;
   size_t endpoint_ = 0;
   bool sent_ = false;
   Notification* done_ = nullptr;

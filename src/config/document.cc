@@ -1,12 +1,15 @@
-#include "node/config/config_file.h"
+#include "config/document.h"
 
 #include <set>
 
+#include "absl/strings/str_cat.h"
 #include "api/codec.h"
+#include "api/yaml_duplicates.h"
 #include "api/yaml_tree.h"
 #include "base/read_file.h"
+#include "base/status.h"
 
-namespace skiff::node {
+namespace skiff::config {
 namespace {
 
 // Names and values are compared as text, so YAML must not turn 010 into 8, or ON into true.
@@ -29,7 +32,7 @@ absl::Status CheckReadAsWritten(const api::YamlNode& node, bool is_key,
   return absl::OkStatus();
 }
 
-absl::Status CheckReadAsWritten(const std::string& yaml) {
+absl::Status CheckReadAsWritten(absl::string_view yaml) {
   absl::Status result;
   const auto check = [&result](const api::YamlNode& root, size_t /*nodes*/) {
     std::set<const api::YamlNode*> seen;
@@ -45,13 +48,21 @@ absl::Status CheckReadAsWritten(const std::string& yaml) {
 
 }  // namespace
 
-absl::StatusOr<api::JsonValue> ReadConfigFile(const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, ReadFileContents(path));
+absl::StatusOr<api::JsonValue> ParseDocument(absl::string_view yaml, const DocumentRules& rules) {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(yaml));
-  if (documents.empty()) return api::JsonValue();
-  if (documents.size() > 1) return absl::InvalidArgumentError("it must hold one YAML document");
-  SKIFF_RETURN_IF_ERROR(CheckReadAsWritten(yaml));
+  if (documents.empty() && rules.may_be_empty) return api::JsonValue();
+  if (documents.size() != 1) return absl::InvalidArgumentError(rules.count_error);
+  if (rules.read_as_written) SKIFF_RETURN_IF_ERROR(CheckReadAsWritten(yaml));
+  if (rules.unique_keys) {
+    const std::vector<std::string> duplicates = api::YamlDuplicates(yaml);
+    if (!duplicates.empty()) return absl::InvalidArgumentError(duplicates.front());
+  }
   return api::JsonValue::Parse(documents[0]);
 }
 
-}  // namespace skiff::node
+absl::StatusOr<api::JsonValue> ReadDocument(const std::string& path, const DocumentRules& rules) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string yaml, ReadFileContents(path));
+  return ParseDocument(yaml, rules);
+}
+
+}  // namespace skiff::config

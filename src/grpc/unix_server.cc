@@ -1,4 +1,4 @@
-#include "node/plugins/grpc_server.h"
+#include "grpc/unix_server.h"
 
 #include <fcntl.h>
 
@@ -8,23 +8,23 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "grpc/socket_session.h"
 #include "http/bind.h"
-#include "node/plugins/grpc_transport.h"
 
-namespace skiff::node {
+namespace skiff::grpc {
 namespace {
 
 // Beyond this the oldest connection is closed, so that a plugin that leaks them blocks no other.
-constexpr size_t kMaxGrpcConnections = 64;
+constexpr size_t kMaxConnections = 64;
 
 }  // namespace
 
-GrpcServer::GrpcServer(UvExecutor* loop, std::map<std::string, Handler> handlers)
+UnixServer::UnixServer(UvExecutor* loop, std::map<std::string, Handler> handlers)
     : loop_(loop),
       handlers_(std::move(handlers)),
       listener_(loop, [this](UniqueFd socket) { Accept(std::move(socket)); }) {}
 
-absl::Status GrpcServer::Listen(const std::string& path) {
+absl::Status UnixServer::Listen(const std::string& path) {
   // The path may be longer than sockaddr_un allows.
   const std::filesystem::path file(path);
   const UniqueFd dir(open(file.parent_path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
@@ -35,24 +35,27 @@ absl::Status GrpcServer::Listen(const std::string& path) {
   return listener_.ListenOn(std::move(bound->socket));
 }
 
-void GrpcServer::Accept(UniqueFd socket) {
+void UnixServer::Accept(UniqueFd socket) {
   const uint64_t id = ++accepted_;
-  auto transport = GrpcTransport::Open(GrpcTransport::Role::kServer, std::move(socket), loop_,
+  auto transport = SocketSession::Open(SocketSession::Role::kServer, std::move(socket), loop_,
                                        [this, id] { Serve(id); });
   if (!transport.ok()) return;  // The client sees the connection close.
-  if (connections_.size() >= kMaxGrpcConnections) connections_.erase(connections_.begin());
+  if (connections_.size() >= kMaxConnections) connections_.erase(connections_.begin());
   connections_[id] = *std::move(transport);
 }
 
-void GrpcServer::Serve(uint64_t connection) {
-  const std::shared_ptr<GrpcTransport> transport = connections_.at(connection);
-  for (auto& [id, stream] : transport->streams()) {
+void UnixServer::Serve(uint64_t connection) {
+  const std::shared_ptr<SocketSession> transport = connections_.at(connection);
+  for (auto& [id, stream] : transport->session().streams()) {
     if (!stream.input_ended || std::exchange(stream.dispatched, true)) continue;
     const Reply reply = [weak = std::weak_ptr(transport),
                          id = id](const absl::StatusOr<std::string>& response) {
-      if (const auto open = weak.lock()) open->SendResponse(id, response);
+      const auto open = weak.lock();
+      if (open == nullptr) return;
+      open->session().SendResponse(id, response);
+      open->Flush();
     };
-    const std::string& method = stream.headers[":path"];
+    const std::string& method = stream.method;
     const auto handler = handlers_.find(method);
     const auto request = stream.TakeMessage();
     if (handler == handlers_.end()) {
@@ -62,10 +65,10 @@ void GrpcServer::Serve(uint64_t connection) {
     } else if (!request->has_value()) {
       reply(absl::InternalError("the gRPC request has no message"));
     } else {
-      handler->second(**request, reply);
+      handler->second(std::string(**request), reply);
     }
   }
-  if (!transport->failure().empty()) connections_.erase(connection);
+  if (!transport->session().failure().empty()) connections_.erase(connection);
 }
 
-}  // namespace skiff::node
+}  // namespace skiff::grpc

@@ -12,11 +12,11 @@
 #include "base/uv_executor.h"
 #include "http/listener.h"
 
-namespace skiff::node {
+namespace skiff::grpc {
 
-class GrpcTransport;
+class SocketSession;
 
-class GrpcServer {
+class UnixServer {
  public:
   // Takes the serialized response. Call it once, on the loop; it does nothing if the client or the
   // server is gone.
@@ -25,7 +25,7 @@ class GrpcServer {
   using Handler = std::function<void(const std::string& request, Reply reply)>;
 
   // `handlers` is keyed by method, such as "/v1beta1.Registration/Register".
-  GrpcServer(UvExecutor* loop, std::map<std::string, Handler> handlers);
+  UnixServer(UvExecutor* loop, std::map<std::string, Handler> handlers);
 
   // Replaces any file at `path` with a socket that only this user may open. The socket stays on
   // disk when the server is destroyed.
@@ -37,9 +37,9 @@ class GrpcServer {
 
   UvExecutor* const loop_;
   const std::map<std::string, Handler> handlers_;
-  std::map<uint64_t, std::shared_ptr<GrpcTransport>> connections_;  // Oldest first.
+  std::map<uint64_t, std::shared_ptr<SocketSession>> connections_;  // Oldest first.
   uint64_t accepted_ = 0;
   http::Listener listener_;
 };
 
-}  // namespace skiff::node
+}  // namespace skiff::grpc

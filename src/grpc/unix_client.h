@@ -18,17 +18,17 @@
 #include "base/uv_executor.h"
 #include "google/protobuf/message_lite.h"
 
-namespace skiff::node {
+namespace skiff::grpc {
 
-class GrpcClient {
+class UnixClient {
  public:
   using Request = google::protobuf::MessageLite;
 
   // The path may be longer than sockaddr_un allows.
-  GrpcClient(UvExecutor* loop, std::string socket_path);
-  ~GrpcClient();
-  GrpcClient(const GrpcClient&) = delete;
-  GrpcClient& operator=(const GrpcClient&) = delete;
+  UnixClient(UvExecutor* loop, std::string socket_path);
+  ~UnixClient();
+  UnixClient(const UnixClient&) = delete;
+  UnixClient& operator=(const UnixClient&) = delete;
 
   const std::string& socket_path() const { return socket_path_; }
 
@@ -41,7 +41,7 @@ class GrpcClient {
         absl::InternalError("the gRPC response has no message"));
     Begin(
         method, request, timeout,
-        [response](const std::string& bytes) { return response->emplace().ParseFromString(bytes); },
+        [response](absl::string_view bytes) { return Parse(bytes, &response->emplace()); },
         [response, done = std::move(done)](const absl::Status& status) {
           if (!status.ok()) return done(status);
           done(std::move(*response));
@@ -54,9 +54,9 @@ class GrpcClient {
               std::function<void(Response)> on_message, std::function<void(absl::Status)> on_end) {
     Begin(
         method, request, timeout,
-        [on_message = std::move(on_message)](const std::string& bytes) {
+        [on_message = std::move(on_message)](absl::string_view bytes) {
           Response response;
-          if (!response.ParseFromString(bytes)) return false;
+          if (!Parse(bytes, &response)) return false;
           on_message(std::move(response));
           return true;
         },
@@ -65,7 +65,11 @@ class GrpcClient {
 
  private:
   class ActiveCall;
-  using MessageHandler = std::function<bool(const std::string&)>;  // False: it is malformed.
+  using MessageHandler = std::function<bool(absl::string_view)>;  // False: it is malformed.
+
+  static bool Parse(absl::string_view bytes, google::protobuf::MessageLite* out) {
+    return out->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  }
 
   void Begin(absl::string_view method, const Request& request, absl::Duration timeout,
              MessageHandler on_message, std::function<void(absl::Status)> on_end);
@@ -75,8 +79,4 @@ class GrpcClient {
   std::map<const ActiveCall*, std::shared_ptr<ActiveCall>> calls_;
 };
 
-// Formats an error as grpc-go does, and so as a kubelet's events have it:
-// "rpc error: code = NotFound desc = no such volume".
-std::string DescribeGrpcError(const absl::Status& status);
-
-}  // namespace skiff::node
+}  // namespace skiff::grpc

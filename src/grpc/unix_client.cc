@@ -1,4 +1,4 @@
-#include "node/plugins/grpc_client.h"
+#include "grpc/unix_client.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -7,21 +7,15 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
-#include "http/parser.h"
-#include "node/plugins/grpc_transport.h"
+#include "grpc/socket_session.h"
+#include "grpc/status.h"
 
-namespace skiff::node {
+namespace skiff::grpc {
 namespace {
 
-constexpr const char* kGrpcCodeNames[] = {
-    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
-    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
-    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
-    "DataLoss", "Unauthenticated"};
-constexpr int64_t kMaxGrpcTimeoutValue = 99'999'999;  // The header has at most 8 digits.
+constexpr int64_t kMaxTimeoutValue = 99'999'999;  // The header has at most 8 digits.
 constexpr absl::Duration kFullBacklogRetry = absl::Milliseconds(20);
 
 // Returns an invalid descriptor if the server's backlog is full.
@@ -44,26 +38,19 @@ absl::StatusOr<UniqueFd> ConnectUnixSocket(const std::string& path) {
   return ErrnoStatus(errno, "dial unix " + path);
 }
 
-absl::Status StatusOfGrpcStream(GrpcStream& stream) {
-  size_t code = 0;
-  if (!absl::SimpleAtoi(stream.headers["grpc-status"], &code)) {
-    return absl::UnavailableError("the call ended without a gRPC status");
-  }
-  if (code == 0 && !stream.input.empty()) {
+absl::Status StatusOfStream(const Stream& stream) {
+  absl::Status status = StatusOfTrailers(stream.status, stream.status_message);
+  if (status.ok() && !stream.unread().empty()) {
     return absl::InternalError("the gRPC response is truncated");
   }
-  const std::string& encoded = stream.headers["grpc-message"];
-  std::string message;
-  if (!http::PercentDecode(encoded, /*plus_is_space=*/false, &message)) message = encoded;
-  if (code >= std::size(kGrpcCodeNames)) return absl::UnknownError(message);
-  return {static_cast<absl::StatusCode>(code), message};
+  return status;
 }
 
 }  // namespace
 
-class GrpcClient::ActiveCall : public std::enable_shared_from_this<ActiveCall> {
+class UnixClient::ActiveCall : public std::enable_shared_from_this<ActiveCall> {
  public:
-  ActiveCall(GrpcClient* client, absl::string_view method, std::string request,
+  ActiveCall(UnixClient* client, absl::string_view method, std::string request,
              MessageHandler on_message, std::function<void(absl::Status)> on_end)
       : client_(client),
         method_(method),
@@ -104,20 +91,17 @@ class GrpcClient::ActiveCall : public std::enable_shared_from_this<ActiveCall> {
       return absl::OkStatus();
     }
     SKIFF_ASSIGN_OR_RETURN(
-        transport_, GrpcTransport::Open(GrpcTransport::Role::kClient, std::move(socket),
+        transport_, SocketSession::Open(SocketSession::Role::kClient, std::move(socket),
                                         client_->loop_, [this] { shared_from_this()->Deliver(); }));
-    GrpcTransport::Headers headers = {{":method", "POST"},
-                                      {":scheme", "http"},
-                                      {":authority", "localhost"},
-                                      {":path", method_},
-                                      {"content-type", "application/grpc"},
-                                      {"te", "trailers"}};
+    Session::Request request = {.authority = "localhost", .method = method_, .message = request_};
     if (timeout_ != absl::InfiniteDuration()) {
       const int64_t millis = absl::ToInt64Milliseconds(timeout_);
-      headers.emplace_back("grpc-timeout",
-                           absl::StrCat(std::clamp<int64_t>(millis, 1, kMaxGrpcTimeoutValue), "m"));
+      request.metadata.emplace_back(
+          "grpc-timeout", absl::StrCat(std::clamp<int64_t>(millis, 1, kMaxTimeoutValue), "m"));
     }
-    stream_ = transport_->SendRequest(headers, std::exchange(request_, {}));
+    Session& session = transport_->session();
+    stream_ = &session.streams()[session.SendRequest(request)];
+    request_ = {};
     return absl::OkStatus();
   }
 
@@ -129,9 +113,10 @@ class GrpcClient::ActiveCall : public std::enable_shared_from_this<ActiveCall> {
       if (!on_message_(**message)) return End(absl::InternalError("malformed gRPC response"));
       if (client_ == nullptr) return;  // The callback has destroyed the client.
     }
-    if (stream_->input_ended) return End(StatusOfGrpcStream(*stream_));
-    if (transport_->failure().empty()) return;
-    End(absl::UnavailableError(absl::StrCat(client_->socket_path_, ": ", transport_->failure())));
+    if (stream_->input_ended) return End(StatusOfStream(*stream_));
+    if (transport_->session().failure().empty()) return;
+    End(absl::UnavailableError(
+        absl::StrCat(client_->socket_path_, ": ", transport_->session().failure())));
   }
 
   // The caller holds a reference to this call.
@@ -141,7 +126,7 @@ class GrpcClient::ActiveCall : public std::enable_shared_from_this<ActiveCall> {
     on_end_(status);
   }
 
-  GrpcClient* client_;  // Null once the call has ended.
+  UnixClient* client_;  // Null once the call has ended.
   const std::string method_;
   std::string request_;
   const MessageHandler on_message_;
@@ -149,18 +134,18 @@ class GrpcClient::ActiveCall : public std::enable_shared_from_this<ActiveCall> {
   absl::Duration timeout_;
   Executor::TimerId connect_timer_ = 0;
   Executor::TimerId deadline_timer_ = 0;
-  std::shared_ptr<GrpcTransport> transport_;
-  GrpcStream* stream_ = nullptr;
+  std::shared_ptr<SocketSession> transport_;
+  grpc::Stream* stream_ = nullptr;
 };
 
-GrpcClient::GrpcClient(UvExecutor* loop, std::string socket_path)
+UnixClient::UnixClient(UvExecutor* loop, std::string socket_path)
     : loop_(loop), socket_path_(std::move(socket_path)) {}
 
-GrpcClient::~GrpcClient() {
+UnixClient::~UnixClient() {
   for (const auto& [key, call] : calls_) call->Cancel();
 }
 
-void GrpcClient::Begin(absl::string_view method, const Request& request, absl::Duration timeout,
+void UnixClient::Begin(absl::string_view method, const Request& request, absl::Duration timeout,
                        MessageHandler on_message, std::function<void(absl::Status)> on_end) {
   const auto call = std::make_shared<ActiveCall>(this, method, request.SerializeAsString(),
                                                  std::move(on_message), std::move(on_end));
@@ -168,9 +153,4 @@ void GrpcClient::Begin(absl::string_view method, const Request& request, absl::D
   call->Start(timeout);
 }
 
-std::string DescribeGrpcError(const absl::Status& status) {
-  return absl::StrCat("rpc error: code = ", kGrpcCodeNames[static_cast<size_t>(status.code())],
-                      " desc = ", status.message());
-}
-
-}  // namespace skiff::node
+}  // namespace skiff::grpc

@@ -1,0 +1,1 @@
+skiff_room(config DEPS skiff_api)

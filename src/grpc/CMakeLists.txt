@@ -1,0 +1,1 @@
+skiff_room(grpc NO_PCH DEPS skiff_http protobuf::libprotobuf)
