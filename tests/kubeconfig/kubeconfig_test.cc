@@ -104,9 +104,9 @@ TEST_CASE("OverridesReplaceWhatTheContextSays") {
 TEST_CASE("WhatIsWrongOrUnsupportedIsNamed") {
   const std::string server = "server: 'https://a'";
   const std::pair<std::string, std::string> table[] = {
-      {Config(server, "exec: {command: login}"), "user \"u\": \"exec\" is not supported"},
-      {Config(server, "auth-provider: {name: oidc}"), "\"auth-provider\" is not supported"},
-      {Config(server, "username: a, password: b"), "\"username\" is not supported"},
+      {Config(server, "exec: {command: login}"), "user \"u\": exec needs an apiVersion"},
+      {Config(server, "auth-provider: {name: other}"), "auth-provider \"other\" is not supported"},
+      {Config(server, "as: a, as-user-extra: {b: [c]}"), "\"as-user-extra\" is not supported"},
       {Config(server, "client-certificate-data: YQ=="), "needs client-key"},
       {Config(server, "as-groups: [a]"), "needs a user"},
       {Config(server + ", certificate-authority-data: '*'"), "is not base64"},

@@ -16,6 +16,8 @@
 #include "api/json_value.h"
 #include "base/read_file.h"
 #include "base/status.h"
+#include "client/remote/auth_provider.h"
+#include "client/remote/exec_plugin.h"
 
 namespace skiff::client {
 namespace {
@@ -32,14 +34,14 @@ const std::string& OverrideOr(const std::string& given, const std::string& other
 // One cluster, user or context.
 struct KubeconfigEntry {
   api::JsonValue fields = api::JsonValue::Object();
-  std::filesystem::path directory;  // Of its file: relative paths start here.
+  std::filesystem::path file;  // Relative paths start in its directory. Empty for text in memory.
 
   bool Has(absl::string_view name) const {
     const api::JsonValue* value = fields.Find(name);
     return value != nullptr && !value->is_null() && (!value->is_string() || !value->text().empty());
   }
   std::string PathOf(absl::string_view name) const {
-    return Has(name) ? (directory / fields.TextOf(name)).string() : "";
+    return Has(name) ? (file.parent_path() / fields.TextOf(name)).string() : "";
   }
 };
 using KubeconfigEntries = std::map<std::string, KubeconfigEntry>;
@@ -49,11 +51,13 @@ struct MergedKubeconfig {
   KubeconfigEntries users;
   KubeconfigEntries contexts;
   std::string current_context;
+  bool lenient = false;
 };
 
 // Adds the entries of the list `kind`s whose names no earlier file has defined.
 absl::Status MergeEntries(const api::JsonValue& file, const std::string& kind,
-                          const std::filesystem::path& directory, KubeconfigEntries* into) {
+                          const std::filesystem::path& path, bool lenient,
+                          KubeconfigEntries* into) {
   const api::JsonValue* list = file.Find(kind + "s");
   if (list == nullptr || list->is_null()) return absl::OkStatus();
   if (!list->is_array()) return absl::InvalidArgumentError(kind + "s must be a list");
@@ -65,30 +69,32 @@ absl::Status MergeEntries(const api::JsonValue& file, const std::string& kind,
       return absl::InvalidArgumentError(
           absl::StrCat("each item of ", kind, "s must have a name and a mapping \"", kind, "\""));
     }
-    if (!seen.insert(name).second) {
+    if (!seen.insert(name).second && !lenient) {
       return absl::InvalidArgumentError(
           absl::StrCat("duplicate name \"", name, "\" in the list of ", kind, "s"));
     }
     KubeconfigEntry entry;
     if (fields != nullptr && fields->is_object()) entry.fields = *fields;
-    entry.directory = directory;
+    entry.file = path;
     into->emplace(name, std::move(entry));
   }
   return absl::OkStatus();
 }
 
-absl::Status MergeKubeconfigText(absl::string_view text, const std::filesystem::path& directory,
+absl::Status MergeKubeconfigText(absl::string_view text, const std::filesystem::path& path,
                                  MergedKubeconfig* into) {
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> documents, api::YamlToJson(text));
-  if (documents.empty()) return absl::OkStatus();
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue file, api::JsonValue::Parse(documents.front()));
-  if (!file.is_object() || OverrideOr(file.TextOf("kind"), "Config") != "Config" ||
-      OverrideOr(file.TextOf("apiVersion"), "v1") != "v1") {
+  const absl::StatusOr<std::vector<std::string>> documents = api::YamlToJson(text);
+  if (!documents.ok()) return Annotate(documents.status(), "it is not valid YAML");
+  if (documents->empty()) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue file, api::JsonValue::Parse(documents->front()));
+  const bool is_config = OverrideOr(file.TextOf("kind"), "Config") == "Config" &&
+                         OverrideOr(file.TextOf("apiVersion"), "v1") == "v1";
+  if (!file.is_object() || !(is_config || (into->lenient && file.Find("clusters") != nullptr))) {
     return absl::InvalidArgumentError("it is not a kubeconfig (apiVersion: v1, kind: Config)");
   }
-  SKIFF_RETURN_IF_ERROR(MergeEntries(file, "cluster", directory, &into->clusters));
-  SKIFF_RETURN_IF_ERROR(MergeEntries(file, "user", directory, &into->users));
-  SKIFF_RETURN_IF_ERROR(MergeEntries(file, "context", directory, &into->contexts));
+  SKIFF_RETURN_IF_ERROR(MergeEntries(file, "cluster", path, into->lenient, &into->clusters));
+  SKIFF_RETURN_IF_ERROR(MergeEntries(file, "user", path, into->lenient, &into->users));
+  SKIFF_RETURN_IF_ERROR(MergeEntries(file, "context", path, into->lenient, &into->contexts));
   if (into->current_context.empty()) into->current_context = file.TextOf("current-context");
   return absl::OkStatus();
 }
@@ -107,9 +113,9 @@ absl::StatusOr<KubeconfigEntry> SelectEntry(const KubeconfigEntries& entries,
 
 // The content of the file `given`, or else of the entry's `name`-data or of its file `name`.
 absl::StatusOr<std::string> ReadPemField(const KubeconfigEntry& entry, const std::string& name,
-                                         const std::string& given) {
+                                         const std::string& given, bool lenient) {
   if (given.empty() && entry.Has(name + "-data")) {
-    if (entry.Has(name)) {
+    if (entry.Has(name) && !lenient) {
       return absl::InvalidArgumentError(
           absl::StrCat(name, "-data and ", name, " are both specified; remove one"));
     }
@@ -122,6 +128,11 @@ absl::StatusOr<std::string> ReadPemField(const KubeconfigEntry& entry, const std
   absl::StatusOr<std::string> pem = ReadFileContents(path);
   if (!pem.ok()) return Annotate(pem.status(), absl::StrCat("the ", name, " cannot be read"));
   return pem;
+}
+
+// The Python client does not open the certificate files of a server without TLS.
+bool IgnoresTlsFiles(const KubeconfigOptions& options, const RestConfig& config) {
+  return options.lenient && absl::StartsWith(config.server, "http://");
 }
 
 absl::Status ResolveCluster(const KubeconfigEntry& cluster, const KubeconfigOptions& options,
@@ -138,16 +149,24 @@ absl::Status ResolveCluster(const KubeconfigEntry& cluster, const KubeconfigOpti
     return absl::InvalidArgumentError("proxy-url must begin with http://, https:// or socks5://");
   }
   const api::JsonValue* insecure = cluster.fields.Find("insecure-skip-tls-verify");
-  if (cluster.Has("insecure-skip-tls-verify") && insecure->type() != api::JsonValue::Type::kBool) {
+  const bool quoted_true =
+      options.lenient && insecure != nullptr && absl::EqualsIgnoreCase(insecure->text(), "true");
+  const bool quoted_false =
+      options.lenient && insecure != nullptr && absl::EqualsIgnoreCase(insecure->text(), "false");
+  if (cluster.Has("insecure-skip-tls-verify") && insecure->type() != api::JsonValue::Type::kBool &&
+      !quoted_true && !quoted_false) {
     return absl::InvalidArgumentError("insecure-skip-tls-verify must be true or false, unquoted");
   }
   // An override of either way to trust the server replaces both of the file's.
   out->insecure_skip_tls_verify = options.insecure_skip_tls_verify.value_or(
-      options.certificate_authority.empty() && insecure != nullptr && insecure->boolean());
-  const bool skip_file_ca = options.insecure_skip_tls_verify.value_or(false);
+      options.certificate_authority.empty() && insecure != nullptr &&
+      (insecure->boolean() || quoted_true));
+  const bool skip_file_ca = options.insecure_skip_tls_verify.value_or(false) ||
+                            (options.lenient && out->insecure_skip_tls_verify) ||
+                            IgnoresTlsFiles(options, *out);
   SKIFF_ASSIGN_OR_RETURN(
       out->ca_pem, ReadPemField(skip_file_ca ? KubeconfigEntry() : cluster, "certificate-authority",
-                                options.certificate_authority));
+                                options.certificate_authority, options.lenient));
   return absl::OkStatus();
 }
 
@@ -158,27 +177,69 @@ absl::Status ReadTokenFile(RestConfig* out) {
   return absl::OkStatus();
 }
 
-absl::Status ResolveUser(const KubeconfigEntry& user, const KubeconfigOptions& options,
-                         RestConfig* out) {
-  SKIFF_ASSIGN_OR_RETURN(out->client_certificate_pem,
-                         ReadPemField(user, "client-certificate", options.client_certificate));
-  SKIFF_ASSIGN_OR_RETURN(out->client_key_pem, ReadPemField(user, "client-key", options.client_key));
-  if (!out->client_certificate_pem.empty() && out->client_key_pem.empty()) {
+absl::Status ResolveCertificate(const KubeconfigEntry& user, const KubeconfigOptions& options,
+                                RestConfig* out) {
+  if (IgnoresTlsFiles(options, *out)) return absl::OkStatus();
+  SKIFF_ASSIGN_OR_RETURN(
+      out->client_certificate_pem,
+      ReadPemField(user, "client-certificate", options.client_certificate, options.lenient));
+  SKIFF_ASSIGN_OR_RETURN(out->client_key_pem,
+                         ReadPemField(user, "client-key", options.client_key, options.lenient));
+  if (out->client_certificate_pem.empty() || !out->client_key_pem.empty()) return absl::OkStatus();
+  if (!options.lenient || !absl::StrContains(out->client_certificate_pem, "PRIVATE KEY-----")) {
     return absl::InvalidArgumentError("a client certificate needs client-key or client-key-data");
   }
+  out->client_key_pem = out->client_certificate_pem;
+  return absl::OkStatus();
+}
+
+absl::Status ResolveToken(const KubeconfigEntry& user, const KubeconfigOptions& options,
+                          RestConfig* out) {
   out->token = OverrideOr(options.token, user.fields.TextOf("token"));
-  if (options.token.empty() && user.Has("tokenFile")) {
-    // The file takes precedence over the inline token, which is the fallback.
-    out->token_file = user.PathOf("tokenFile");
-    const absl::Status read = ReadTokenFile(out);
-    if (!read.ok() && out->token.empty()) return read;
+  out->token = std::string(absl::StripAsciiWhitespace(out->token));
+  if (!options.token.empty() || !user.Has("tokenFile")) return absl::OkStatus();
+  if (options.lenient && !out->token.empty()) return absl::OkStatus();
+  // The file takes precedence over the inline token, which is the fallback.
+  out->token_file = user.PathOf("tokenFile");
+  const absl::Status read = ReadTokenFile(out);
+  return out->token.empty() ? read : absl::OkStatus();
+}
+
+// Chooses one of the token, the auth-provider, the exec plugin and the password.
+absl::Status ResolveAuthorization(const KubeconfigEntry& cluster, const KubeconfigEntry& user,
+                                  const KubeconfigOptions& options, RestConfig* out) {
+  SKIFF_RETURN_IF_ERROR(ResolveToken(user, options, out));
+  if (user.Has("auth-provider") && (options.lenient ? options.token : out->token).empty()) {
+    auto provider = ParseAuthProvider(*user.fields.Find("auth-provider"), user.file);
+    if (provider.ok()) {
+      out->auth_provider = *std::move(provider);
+      out->token.clear();
+      out->token_file.clear();
+      return absl::OkStatus();
+    }
+    const bool has_other = !out->token.empty() || !out->client_certificate_pem.empty() ||
+                           user.Has("exec") || user.Has("password");
+    if (!options.lenient || !has_other) return provider.status();
   }
-  const bool identified = !out->token.empty() || !out->client_certificate_pem.empty();
-  for (const char* field : {"exec", "auth-provider", "username", "password", "as-user-extra"}) {
-    // client-go does not run the plugin of a user that has a token or a certificate.
-    if (!user.Has(field) || (identified && absl::string_view(field) == "exec")) continue;
-    return absl::UnimplementedError(absl::StrCat(
-        "\"", field, "\" is not supported; use a token, a tokenFile or a client certificate"));
+  if (!out->token.empty()) return absl::OkStatus();
+  // client-go does not run the plugin of a user that has a token or a certificate.
+  if (user.Has("exec") && (options.lenient || out->client_certificate_pem.empty())) {
+    SKIFF_ASSIGN_OR_RETURN(out->exec, ParseExecPlugin(*user.fields.Find("exec"), cluster.fields,
+                                                      user.file.parent_path(), options));
+    if (options.lenient) out->exec->directory = cluster.file.parent_path();
+  } else if (user.Has("username") && user.fields.Find("password") != nullptr) {
+    out->username = user.fields.TextOf("username");
+    out->password = user.fields.TextOf("password");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ResolveUser(const KubeconfigEntry& cluster, const KubeconfigEntry& user,
+                         const KubeconfigOptions& options, RestConfig* out) {
+  SKIFF_RETURN_IF_ERROR(ResolveCertificate(user, options, out));
+  SKIFF_RETURN_IF_ERROR(ResolveAuthorization(cluster, user, options, out));
+  if (user.Has("as-user-extra") && !user.fields.Find("as-user-extra")->entries().empty()) {
+    return absl::UnimplementedError("\"as-user-extra\" is not supported; remove it");
   }
   out->impersonate_user = OverrideOr(options.impersonate_user, user.fields.TextOf("as"));
   out->impersonate_uid = user.fields.TextOf("as-uid");
@@ -241,7 +302,8 @@ absl::StatusOr<RestConfig> ResolveContext(const MergedKubeconfig& merged,
   const std::string user_name = OverrideOr(options.user, context.fields.TextOf("user"));
   auto user = SelectEntry(merged.users, "user", user_name);
   if (!user.ok() && !options.user.empty()) return user.status();
-  SKIFF_RETURN_IF_ERROR(Annotate(ResolveUser(user.value_or(KubeconfigEntry()), options, &out),
+  SKIFF_RETURN_IF_ERROR(Annotate(ResolveUser(cluster.value_or(KubeconfigEntry()),
+                                             user.value_or(KubeconfigEntry()), options, &out),
                                  absl::StrCat("user \"", user_name, "\"")));
   SKIFF_RETURN_IF_ERROR(NormalizeServer(&out));
   return out;
@@ -250,7 +312,14 @@ absl::StatusOr<RestConfig> ResolveContext(const MergedKubeconfig& merged,
 std::vector<std::string> KubeconfigPaths(const KubeconfigOptions& options) {
   if (!options.path.empty()) return {options.path};
   const std::string listed = EnvironmentValue("KUBECONFIG");
-  if (!listed.empty()) return absl::StrSplit(listed, ':', absl::SkipEmpty());
+  if (!listed.empty()) {
+    std::vector<std::string> paths = absl::StrSplit(listed, ':', absl::SkipEmpty());
+    for (std::string& path : paths) {
+      if (options.lenient && absl::StartsWith(path, "~/"))
+        path.replace(0, 1, EnvironmentValue("HOME"));
+    }
+    return paths;
+  }
   if (!options.default_paths.empty()) return options.default_paths;
   return {(std::filesystem::path(EnvironmentValue("HOME")) / ".kube/config").string()};
 }
@@ -272,7 +341,7 @@ absl::StatusOr<RestConfig> OverrideInCluster(RestConfig pod, const KubeconfigOpt
 absl::StatusOr<RestConfig> LoadKubeconfig(const KubeconfigOptions& options) {
   const std::vector<std::string> paths = KubeconfigPaths(options);
   const std::string source = absl::StrCat("kubeconfig ", absl::StrJoin(paths, ":"));
-  MergedKubeconfig merged;
+  MergedKubeconfig merged{.lenient = options.lenient};
   bool any_file = false;
   for (const std::string& path : paths) {
     const absl::StatusOr<std::string> text = ReadFileContents(path);
@@ -280,9 +349,9 @@ absl::StatusOr<RestConfig> LoadKubeconfig(const KubeconfigOptions& options) {
     if (!text.ok()) return Annotate(text.status(), "the kubeconfig cannot be read");
     any_file = true;
     std::error_code ignored;
-    SKIFF_RETURN_IF_ERROR(Annotate(
-        MergeKubeconfigText(*text, std::filesystem::absolute(path, ignored).parent_path(), &merged),
-        absl::StrCat("kubeconfig ", path)));
+    SKIFF_RETURN_IF_ERROR(
+        Annotate(MergeKubeconfigText(*text, std::filesystem::absolute(path, ignored), &merged),
+                 absl::StrCat("kubeconfig ", path)));
   }
   if (merged.clusters.empty() && merged.contexts.empty() && options.server.empty()) {
     auto pod = InClusterConfig();
@@ -298,7 +367,7 @@ absl::StatusOr<RestConfig> LoadKubeconfig(const KubeconfigOptions& options) {
 
 absl::StatusOr<RestConfig> ParseKubeconfig(absl::string_view text,
                                            const KubeconfigOptions& options) {
-  MergedKubeconfig merged;
+  MergedKubeconfig merged{.lenient = options.lenient};
   SKIFF_RETURN_IF_ERROR(Annotate(MergeKubeconfigText(text, "", &merged), "kubeconfig"));
   absl::StatusOr<RestConfig> config = ResolveContext(merged, options);
   if (!config.ok()) return Annotate(config.status(), "kubeconfig");

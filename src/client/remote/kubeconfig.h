@@ -6,6 +6,7 @@
 // Threads: any. The functions read files and the environment, and keep no state.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,6 +15,31 @@
 #include "absl/strings/string_view.h"
 
 namespace skiff::client {
+
+// A user's `exec`: a program that prints credentials.
+struct ExecPlugin {
+  enum class Interactive { kNever, kIfAvailable, kAlways };
+
+  std::string api_version;
+  std::string command;  // A path if it has a slash; otherwise it is looked up in `search_path`.
+  std::vector<std::string> arguments;
+  std::map<std::string, std::string> environment;  // Added to that of this process.
+  std::string search_path;                         // Empty: $PATH.
+  std::string directory;                           // Empty: the working directory.
+  std::string install_hint;
+  Interactive interactive = Interactive::kIfAvailable;
+  bool provide_cluster_info = false;
+  bool disable_compression = false;  // Of the cluster; it is only passed on.
+  std::string cluster_config;        // JSON: the cluster's extension for plugins, if it has one.
+  bool show_stderr = false;          // Otherwise an error message quotes the standard error.
+};
+
+// A user's `auth-provider`: oidc, gcp or azure.
+struct AuthProvider {
+  std::string name;
+  std::map<std::string, std::string> config;
+  std::string kubeconfig_path;  // The file that defines the user; empty for text in memory.
+};
 
 // Everything that a connection needs. Files that the kubeconfig names have been read.
 struct RestConfig {
@@ -34,6 +60,13 @@ struct RestConfig {
 
   std::string name_space = "default";
   std::string context;  // Empty if no context was used.
+
+  // Further sources of credentials. A loaded configuration has at most one of them, and then no
+  // token. Read them through Credentials (credentials.h).
+  std::string username;
+  std::string password;
+  std::optional<ExecPlugin> exec;
+  std::optional<AuthProvider> auth_provider;
 };
 
 // What kubectl's flags of the same names select or override. An empty value overrides nothing.
@@ -54,14 +87,18 @@ struct KubeconfigOptions {
   std::vector<std::string> impersonate_groups;
   // The files to merge when neither `path` nor $KUBECONFIG names any. Empty: ~/.kube/config.
   std::vector<std::string> default_paths;
+  // Follows the Python client where it differs from client-go. docs/kubeconfig.md has the list.
+  bool lenient = false;
+  // Gives an exec plugin the standard error of this process, even if it is not interactive.
+  bool show_plugin_stderr = false;
 };
 
 // Reads options.path, or else merges the files of $KUBECONFIG (separated by colons; missing ones
 // are skipped; the first to define a name or current-context wins), or else the default paths. If
 // these configure nothing and the process runs in a pod, the result is InClusterConfig().
 // kNotFound: there is no configuration, or a file that it names is missing. kInvalidArgument: it is
-// malformed or contradicts itself. kUnimplemented: the selected user needs an exec plugin, an
-// auth-provider, a password or as-user-extra.
+// malformed or contradicts itself. kUnimplemented: the selected user needs an unknown
+// auth-provider or as-user-extra. No plugin runs here.
 absl::StatusOr<RestConfig> LoadKubeconfig(const KubeconfigOptions& options);
 
 // The same for one kubeconfig in memory. Relative paths start at the working directory.
