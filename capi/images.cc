@@ -7,8 +7,8 @@
 using skiff::capi::Check;
 using skiff::capi::CopyOut;
 using skiff::capi::Guard;
+using skiff::capi::NamespaceOf;
 using skiff::capi::OptionalText;
-using skiff::capi::OrDefault;
 using skiff::capi::OrEmpty;
 using skiff::capi::Pointer;
 using skiff::capi::Text;
@@ -27,9 +27,10 @@ skiff_code skiff_image_build(skiff_cluster* cluster, const char* name_space, con
     const auto report = [on_progress, context](const std::string& text) {
       if (on_progress != nullptr) on_progress(context, text.data(), text.size());
     };
-    SKIFF_ASSIGN_OR_RETURN(const std::string built,
-                           cluster->cluster->BuildImage(image, {OrDefault(name_space), report},
-                                                        skiff::capi::Limit(timeout_ms)));
+    SKIFF_ASSIGN_OR_RETURN(
+        const std::string built,
+        cluster->cluster->BuildImage(image, {NamespaceOf(cluster, name_space), report},
+                                     skiff::capi::Limit(timeout_ms)));
     *reference = CopyOut(built);
     return absl::OkStatus();
   });
@@ -42,9 +43,9 @@ skiff_code skiff_image_save_container(skiff_cluster* cluster, const char* name_s
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), OptionalText("name_space", name_space),
                                  Text("pod", pod), OptionalText("container", container),
                                  OptionalText("name", name), Pointer("reference", reference)}));
-    SKIFF_ASSIGN_OR_RETURN(const std::string saved,
-                           cluster->cluster->SaveContainerImage(
-                               {OrDefault(name_space), pod, OrEmpty(container), OrEmpty(name)}));
+    SKIFF_ASSIGN_OR_RETURN(const std::string saved, cluster->cluster->SaveContainerImage(
+                                                        {NamespaceOf(cluster, name_space), pod,
+                                                         OrEmpty(container), OrEmpty(name)}));
     *reference = CopyOut(saved);
     return absl::OkStatus();
   });

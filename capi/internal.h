@@ -43,6 +43,7 @@ struct skiff_cluster {
   std::string url;
   std::string kubeconfig;
   bool in_memory = false;
+  std::string name_space = "default";  // Of calls that name none.
 
   skiff::ObjectClient& objects() const { return acting != nullptr ? *acting : *cluster; }
 };
@@ -110,6 +111,9 @@ absl::Status Check(std::initializer_list<Argument> arguments);
 inline std::string OrEmpty(const char* text) { return text == nullptr ? "" : text; }
 inline std::string OrDefault(const char* name_space) {
   return name_space == nullptr || *name_space == '\0' ? "default" : name_space;
+}
+inline std::string NamespaceOf(const skiff_cluster* cluster, const char* name_space) {
+  return name_space == nullptr || *name_space == '\0' ? cluster->name_space : name_space;
 }
 inline absl::Duration Limit(int64_t timeout_ms) {
   return timeout_ms < 0 ? absl::InfiniteDuration() : absl::Milliseconds(timeout_ms);

@@ -22,7 +22,7 @@ absl::StatusOr<skiff::LogQuery> Query(const skiff_cluster* cluster, const char* 
     return absl::InvalidArgumentError("the argument `offset_bytes` must not be negative");
   }
   skiff::LogQuery query;
-  query.name_space = skiff::capi::OrDefault(name_space);
+  query.name_space = skiff::capi::NamespaceOf(cluster, name_space);
   query.pod = pod;
   query.container = skiff::capi::OrEmpty(container);
   query.offset_bytes = offset_bytes;
@@ -164,9 +164,10 @@ skiff_code skiff_image_build_open(skiff_cluster* cluster, const char* name_space
       const absl::Status& end = reference.status();
       queue->End(absl::IsDeadlineExceeded(end) ? absl::UnavailableError(end.message()) : end);
     };
-    SKIFF_ASSIGN_OR_RETURN(made->subscription,
-                           cluster->cluster->StartImageBuild(
-                               image, {skiff::capi::OrDefault(name_space), on_progress}, on_end));
+    SKIFF_ASSIGN_OR_RETURN(
+        made->subscription,
+        cluster->cluster->StartImageBuild(
+            image, {skiff::capi::NamespaceOf(cluster, name_space), on_progress}, on_end));
     *stream = made.release();
     return absl::OkStatus();
   });

@@ -8,7 +8,6 @@
 using skiff::capi::Check;
 using skiff::capi::Guard;
 using skiff::capi::OptionalText;
-using skiff::capi::OrDefault;
 using skiff::capi::Pointer;
 using skiff::capi::StepItem;
 using skiff::capi::Text;
@@ -64,7 +63,8 @@ skiff_code skiff_map_submit(skiff_operation* map, const char* name_space, const 
     SKIFF_RETURN_IF_ERROR(Check({OptionalText("name_space", name_space)}));
     auto run = skiff::capi::ReadRunArguments(image, command, options, inputs, input_count);
     if (!run.ok()) return items->Skip(run.status());
-    run->name_space = OrDefault(name_space);
+    run->name_space = skiff::capi::OrEmpty(name_space);
+    if (run->name_space.empty()) run->name_space = map->cluster->default_namespace();
     return skiff::OnLargeStack([&] { return items->Submit(*std::move(run)); });
   });
 }

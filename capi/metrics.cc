@@ -31,7 +31,7 @@ skiff_code skiff_metric_publish(skiff_cluster* cluster, const char* name, double
                      capi::OptionalText("name_space", name_space),
                      capi::OptionalText("labels", labels), capi::OptionalText("object", object)}));
     skiff::PublishedMetric metric{
-        name, value, capi::OrDefault(name_space), {}, capi::OrEmpty(object)};
+        name, value, capi::NamespaceOf(cluster, name_space), {}, capi::OrEmpty(object)};
     SKIFF_RETURN_IF_ERROR(ReadMetricLabels(labels, &metric.labels));
     return cluster->cluster->PublishMetric(metric);
   });

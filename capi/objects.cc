@@ -8,8 +8,8 @@ using skiff::api::JsonValue;
 using skiff::capi::Check;
 using skiff::capi::CopyOut;
 using skiff::capi::Guard;
+using skiff::capi::NamespaceOf;
 using skiff::capi::OptionalText;
-using skiff::capi::OrDefault;
 using skiff::capi::OrEmpty;
 using skiff::capi::Pointer;
 using skiff::capi::Text;
@@ -21,7 +21,7 @@ absl::StatusOr<ObjectRef> Ref(const skiff_cluster* cluster, const char* kind,
                               const char* name_space, const char* name) {
   SKIFF_RETURN_IF_ERROR(Check({Pointer("cluster", cluster), Text("kind", kind),
                                OptionalText("name_space", name_space), Text("name", name)}));
-  return ObjectRef{kind, OrDefault(name_space), name};
+  return ObjectRef{kind, NamespaceOf(cluster, name_space), name};
 }
 
 // One object, by that call; as it is stored.
@@ -33,7 +33,7 @@ skiff_code Store(skiff_cluster* cluster, const char* manifest, const char* name_
     SKIFF_RETURN_IF_ERROR(Check({Pointer("cluster", cluster), Text("manifest", manifest),
                                  OptionalText("name_space", name_space)}));
     SKIFF_ASSIGN_OR_RETURN(const std::string object,
-                           (cluster->objects().*call)(manifest, OrDefault(name_space)));
+                           (cluster->objects().*call)(manifest, NamespaceOf(cluster, name_space)));
     if (stored != nullptr) *stored = CopyOut(object);
     return absl::OkStatus();
   });
@@ -100,7 +100,7 @@ skiff_code skiff_apply(skiff_cluster* cluster, const char* manifest, const char*
     SKIFF_RETURN_IF_ERROR(Check({Pointer("cluster", cluster), Text("manifest", manifest),
                                  OptionalText("name_space", name_space)}));
     SKIFF_ASSIGN_OR_RETURN(const std::vector<skiff::Applied> done,
-                           cluster->objects().Apply(manifest, OrDefault(name_space)));
+                           cluster->objects().Apply(manifest, NamespaceOf(cluster, name_space)));
     if (applied == nullptr) return absl::OkStatus();
     *applied = CopyOut(skiff::capi::AppliedJson(done));
     return absl::OkStatus();

@@ -13,7 +13,7 @@ absl::StatusOr<skiff::Queue> QueueOfArguments(skiff_cluster* cluster, const char
   SKIFF_RETURN_IF_ERROR(
       capi::Check({capi::Whole(cluster), capi::OptionalText("name_space", name_space),
                    capi::Text("name", name)}));
-  return skiff::Queue(cluster->cluster.get(), name, capi::OrDefault(name_space));
+  return skiff::Queue(cluster->cluster.get(), name, capi::NamespaceOf(cluster, name_space));
 }
 
 }  // namespace

@@ -15,8 +15,8 @@ using skiff::capi::Check;
 using skiff::capi::CopyOut;
 using skiff::capi::Guard;
 using skiff::capi::Limit;
+using skiff::capi::NamespaceOf;
 using skiff::capi::OptionalText;
-using skiff::capi::OrDefault;
 using skiff::capi::Pointer;
 using skiff::capi::Text;
 using skiff::capi::Whole;
@@ -45,7 +45,7 @@ skiff_code skiff_job_run_with(skiff_cluster* cluster, const char* name_space, co
     SKIFF_ASSIGN_OR_RETURN(
         skiff::RunOptions run,
         skiff::capi::ReadRunArguments(image, command, options, inputs, input_count));
-    run.name_space = OrDefault(name_space);
+    run.name_space = NamespaceOf(cluster, name_space);
     const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
     SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, held->Run(run));
     *name = CopyOut(job.name());
@@ -75,7 +75,7 @@ skiff_code skiff_job_collect(skiff_cluster* cluster, const char* name_space, con
         Check({Whole(cluster), OptionalText("name_space", name_space), Text("name", name),
                Pointer("on_output", reinterpret_cast<const void*>(on_output))}));
     const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
-    const skiff::Job job(held.get(), name, OrDefault(name_space));
+    const skiff::Job job(held.get(), name, NamespaceOf(cluster, name_space));
     SKIFF_ASSIGN_OR_RETURN(const skiff::JobOutput done, job.Result(Limit(timeout_ms)));
     if (result != nullptr) *result = CopyOut(skiff::capi::JobResultJson(done, done.log_error));
     on_output(context, SKIFF_OUTPUT_STDOUT, "", done.out.c_str(), done.out.size());

@@ -8,8 +8,8 @@ using skiff::capi::Check;
 using skiff::capi::CopyOut;
 using skiff::capi::Guard;
 using skiff::capi::Limit;
+using skiff::capi::NamespaceOf;
 using skiff::capi::OptionalText;
-using skiff::capi::OrDefault;
 using skiff::capi::Pointer;
 using skiff::capi::Text;
 using skiff::capi::Whole;
@@ -79,7 +79,7 @@ skiff_code skiff_sandbox_create(skiff_cluster* cluster, const char* name_space, 
         {Whole(cluster), OptionalText("name_space", name_space), Pointer("sandbox", sandbox)}));
     SKIFF_ASSIGN_OR_RETURN(skiff::SandboxOptions wanted,
                            skiff::capi::ReadSandboxOptions(image, options));
-    wanted.name_space = OrDefault(name_space);
+    wanted.name_space = NamespaceOf(cluster, name_space);
     return HandOverSandbox(cluster->cluster->CreateSandbox(wanted), sandbox);
   });
 }
@@ -90,7 +90,8 @@ skiff_code skiff_sandbox_find(skiff_cluster* cluster, const char* name_space, co
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), OptionalText("name_space", name_space),
                                  Text("name", name), Pointer("sandbox", sandbox)}));
     return HandOverSandbox(
-        cluster->cluster->FindSandbox(name, OrDefault(name_space), Limit(timeout_ms)), sandbox);
+        cluster->cluster->FindSandbox(name, NamespaceOf(cluster, name_space), Limit(timeout_ms)),
+        sandbox);
   });
 }
 

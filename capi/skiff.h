@@ -29,7 +29,8 @@
  * Objects go in as YAML or JSON and come out as JSON, in the form of the Kubernetes API v1.37. A
  * kind may be written as kubectl takes it: "pod", "pods", "po", "Deployment", "deployments.apps";
  * NOT_FOUND if it is none. `name_space` NULL or "" is "default" where one object is meant, and all
- * namespaces where many are; for kinds that have no namespace it is ignored.
+ * namespaces where many are; for kinds that have no namespace it is ignored. On a connection,
+ * skiff_cluster_namespace takes the place of "default".
  *
  * Durations are in milliseconds; negative means no limit.
  *
@@ -325,6 +326,39 @@ SKIFF_API const char* skiff_cluster_url(const skiff_cluster* cluster);
 /* A kubeconfig for it, in YAML, whose server is skiff_cluster_url; "" if `cluster` is NULL. Lives
  * as long as the cluster. Does not block. */
 SKIFF_API const char* skiff_cluster_kubeconfig(const skiff_cluster* cluster);
+
+/* The flags of skiff_connect. */
+enum {
+  SKIFF_CONNECT_TEXT = 1,   /* `kubeconfig` is YAML or JSON, and not a path. */
+  SKIFF_CONNECT_LENIENT = 2 /* Reads it as Python's client does; see docs/kubeconfig.md. */
+};
+
+/* Connects to a running cluster, Skiff or any other Kubernetes, and checks the address and the
+ * credentials. `kubeconfig` NULL or "": $KUBECONFIG, then ~/.kube/config with ~/.kube/skiff, then
+ * the service account of the pod. `context` NULL or "": the current one. The handle serves the
+ * calls for objects, waits, watches, logs, exec, Jobs, queues, sandboxes and image builds, with the
+ * rights of the kubeconfig's user; what needs the cluster's own process is UNSUPPORTED. A forked
+ * child may go on using it. skiff_cluster_close ends the connection and leaves the pods running.
+ * NOT_FOUND: there is no kubeconfig. INVALID: it is malformed. UNAVAILABLE: no trusted server
+ * answers. FORBIDDEN: the credentials were refused, or their plugin failed. Blocks on the network,
+ * as does every call on the handle. */
+SKIFF_API skiff_code skiff_connect(const char* kubeconfig, const char* context, unsigned flags,
+                                   skiff_cluster** cluster, skiff_error** error);
+
+/* Returns the namespace of calls that name none: that of a connection's context or pod, and
+ * otherwise "default"; "" if `cluster` is NULL. Lives as long as the cluster. Does not block. */
+SKIFF_API const char* skiff_cluster_namespace(const skiff_cluster* cluster);
+
+/* Sends one request to the Kubernetes API, for whatever has no function. An embedded cluster needs
+ * no listener. `path` includes the query, percent-encoded. `body` may be NULL if `body_size` is 0.
+ * `content_type` NULL or "": JSON, and for PATCH a merge patch. Every response is SKIFF_OK:
+ * `*status` gets its HTTP status, and `*response` its body, which is the caller's and ends with a
+ * NUL that `*response_size` (may be NULL) does not count. INVALID: the method or the path. TIMEOUT:
+ * the response has not ended, as that of a watch does not; a write may have been done. Blocks. */
+SKIFF_API skiff_code skiff_request(skiff_cluster* cluster, const char* method, const char* path,
+                                   const char* content_type, const char* body, size_t body_size,
+                                   int64_t timeout_ms, int* status, char** response,
+                                   size_t* response_size, skiff_error** error);
 
 /* What this host's kernel and rights allow. `*json` gets an array of {"name","ok","detail",
  * "remedy"}: what is checked, whether it is so, what was found, and what to do if not ("" if ok).

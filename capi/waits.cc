@@ -12,9 +12,9 @@ using skiff::capi::AccessForOperation;
 using skiff::capi::Check;
 using skiff::capi::Guard;
 using skiff::capi::Limit;
+using skiff::capi::NamespaceOf;
 using skiff::capi::OpenOperation;
 using skiff::capi::OptionalText;
-using skiff::capi::OrDefault;
 using skiff::capi::Pointer;
 using skiff::capi::StepItem;
 using skiff::capi::Text;
@@ -63,9 +63,9 @@ skiff_code skiff_wait_open(skiff_cluster* cluster, const char* kind, const char*
     SKIFF_ASSIGN_OR_RETURN(auto* const access, AccessForOperation(cluster, operation));
     SKIFF_RETURN_IF_ERROR(Check({Text("kind", kind), OptionalText("name_space", name_space),
                                  Text("name", name), Text("condition", condition)}));
-    SKIFF_ASSIGN_OR_RETURN(auto wait,
-                           skiff::sdk::WaitForCondition(access, {kind, OrDefault(name_space), name},
-                                                        condition, Limit(timeout_ms)));
+    SKIFF_ASSIGN_OR_RETURN(auto wait, skiff::sdk::WaitForCondition(
+                                          access, {kind, NamespaceOf(cluster, name_space), name},
+                                          condition, Limit(timeout_ms)));
     return OpenOperation(cluster, std::move(wait), NoItem, operation);
   });
 }
@@ -82,9 +82,9 @@ skiff_code skiff_job_wait_open(skiff_cluster* cluster, const char* name_space,
       jobs.emplace_back(*name);
     }
     SKIFF_ASSIGN_OR_RETURN(const auto options, ReadJobFlags(flags, timeout_ms));
-    return OpenOperation(cluster,
-                         skiff::sdk::WaitForJobs(access, OrDefault(name_space), jobs, options),
-                         skiff::capi::ItemOfReport, operation);
+    return OpenOperation(
+        cluster, skiff::sdk::WaitForJobs(access, NamespaceOf(cluster, name_space), jobs, options),
+        skiff::capi::ItemOfReport, operation);
   });
 }
 
@@ -100,7 +100,8 @@ skiff_code skiff_job_start_open(skiff_cluster* cluster, const char* manifest,
       return absl::InvalidArgumentError("the argument `flags`: a new Job cannot be cancelled");
     }
     return OpenOperation(
-        cluster, skiff::sdk::StartAndWaitForJob(access, manifest, OrDefault(name_space), options),
+        cluster,
+        skiff::sdk::StartAndWaitForJob(access, manifest, NamespaceOf(cluster, name_space), options),
         skiff::capi::ItemOfReport, operation);
   });
 }
@@ -144,10 +145,11 @@ skiff_code skiff_sandbox_wait_open(skiff_cluster* cluster, const char* name_spac
   return Guard(error, [&]() -> absl::Status {
     SKIFF_ASSIGN_OR_RETURN(auto* const access, AccessForOperation(cluster, operation));
     SKIFF_RETURN_IF_ERROR(Check({OptionalText("name_space", name_space), Text("name", name)}));
-    return OpenOperation(cluster,
-                         skiff::sdk::WaitForSandbox(access, {"pods", OrDefault(name_space), name},
-                                                    Limit(timeout_ms)),
-                         ItemOfJson, operation);
+    return OpenOperation(
+        cluster,
+        skiff::sdk::WaitForSandbox(access, {"pods", NamespaceOf(cluster, name_space), name},
+                                   Limit(timeout_ms)),
+        ItemOfJson, operation);
   });
 }
 

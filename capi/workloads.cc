@@ -8,8 +8,8 @@ using skiff::capi::Check;
 using skiff::capi::CopyOut;
 using skiff::capi::Guard;
 using skiff::capi::Limit;
+using skiff::capi::NamespaceOf;
 using skiff::capi::OptionalText;
-using skiff::capi::OrDefault;
 using skiff::capi::OrEmpty;
 using skiff::capi::Pointer;
 using skiff::capi::Text;
@@ -24,7 +24,7 @@ absl::StatusOr<skiff::Job> JobHandle(skiff_cluster* cluster, const char* name_sp
                                      const char* name) {
   SKIFF_RETURN_IF_ERROR(
       Check({Whole(cluster), OptionalText("name_space", name_space), Text("name", name)}));
-  return skiff::Job(cluster->cluster.get(), name, OrDefault(name_space));
+  return skiff::Job(cluster->cluster.get(), name, NamespaceOf(cluster, name_space));
 }
 
 }  // namespace
@@ -38,7 +38,7 @@ absl::StatusOr<ExecQuery> ReadExecQuery(const skiff_cluster* cluster, const char
       Check({Whole(cluster), OptionalText("name_space", name_space), Text("pod", pod),
              OptionalText("container", container), Pointer("command", command)}));
   SKIFF_ASSIGN_OR_RETURN(std::vector<std::string> words, CommandWords(command));
-  return ExecQuery{OrDefault(name_space), pod, OrEmpty(container), std::move(words)};
+  return ExecQuery{NamespaceOf(cluster, name_space), pod, OrEmpty(container), std::move(words)};
 }
 
 }  // namespace skiff::capi
@@ -61,7 +61,7 @@ skiff_code skiff_patch(skiff_cluster* cluster, const char* kind, const char* nam
                                                    : skiff::PatchType::kStrategic;
     SKIFF_ASSIGN_OR_RETURN(
         const std::string stored,
-        cluster->cluster->Patch({kind, OrDefault(name_space), name}, patch, how));
+        cluster->cluster->Patch({kind, NamespaceOf(cluster, name_space), name}, patch, how));
     if (patched != nullptr) *patched = CopyOut(stored);
     return absl::OkStatus();
   });
@@ -72,7 +72,7 @@ skiff_code skiff_scale(skiff_cluster* cluster, const char* kind, const char* nam
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), Text("kind", kind),
                                  OptionalText("name_space", name_space), Text("name", name)}));
-    return cluster->cluster->Scale({kind, OrDefault(name_space), name}, replicas);
+    return cluster->cluster->Scale({kind, NamespaceOf(cluster, name_space), name}, replicas);
   });
 }
 
@@ -105,7 +105,7 @@ skiff_code skiff_job_start(skiff_cluster* cluster, const char* manifest, const c
     SKIFF_RETURN_IF_ERROR(Check(
         {Whole(cluster), Text("manifest", manifest), OptionalText("name_space", name_space)}));
     SKIFF_ASSIGN_OR_RETURN(const std::string stored,
-                           cluster->cluster->StartJob(manifest, OrDefault(name_space)));
+                           cluster->cluster->StartJob(manifest, NamespaceOf(cluster, name_space)));
     if (created != nullptr) *created = CopyOut(stored);
     return absl::OkStatus();
   });

@@ -68,8 +68,9 @@ struct RestoredBackup {
 
 struct RestoredBackupClaim {
   BackupInfo backup;
-  std::string path;       // Where the files are now.
-  std::string old_files;  // Where the former ones were moved; the caller deletes them. May be empty.
+  std::string path;  // Where the files are now.
+  std::string
+      old_files;  // Where the former ones were moved; the caller deletes them. May be empty.
   std::vector<std::string> warnings;
 };
 

@@ -353,11 +353,11 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // namespaces; each error names the thing and the remedy. Nothing is left behind by a failure.
   static absl::StatusOr<std::unique_ptr<Cluster>> Open(ClusterOptions options);
   // Connects to a running cluster over HTTPS, and checks the address and the credentials. Calls
-  // then have the rights of the kubeconfig's user, and an empty namespace of an object means
-  // default_namespace(). Close ends only the connection. What needs the cluster's own process, such
-  // as its clock, members and files, is kUnimplemented. kNotFound: there is no kubeconfig.
-  // kInvalidArgument: it is malformed. kUnavailable: no server answers. kPermissionDenied: the
-  // credentials were refused or could not be had.
+  // then have the rights of the kubeconfig's user; pass default_namespace() to use the namespace of
+  // its context. A forked child may go on using it. Close ends only the connection. What needs the
+  // cluster's own process, such as its clock, members and files, is kUnimplemented. kNotFound:
+  // there is no kubeconfig. kInvalidArgument: it is malformed. kUnavailable: no server answers.
+  // kPermissionDenied: the credentials were refused or could not be had.
   static absl::StatusOr<std::unique_ptr<Cluster>> Connect(const ConnectOptions& options = {});
   // As Close, leaving pods running if there is a data directory.
   ~Cluster() override = default;
@@ -591,8 +591,8 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
     return absl::UnimplementedError("this cluster has no test control API");
   }
 
-  // Makes a backup now (skiff/backups.h), after one that is under way, and prunes old ones. A backup
-  // that lacks something is a result: check its state. kFailedPrecondition: the option
+  // Makes a backup now (skiff/backups.h), after one that is under way, and prunes old ones. A
+  // backup that lacks something is a result: check its state. kFailedPrecondition: the option
   // backup_config is not set. kUnimplemented: the cluster is not embedded in this process.
   virtual absl::StatusOr<BackupInfo> CreateBackup() {
     return absl::UnimplementedError("only an embedded cluster can be asked for a backup");
@@ -610,8 +610,9 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   }
 
   // Sends one request to the Kubernetes API, for whatever has no call of its own. Every response is
-  // a result, whatever its status code; an embedded cluster needs no listener. kInvalidArgument: the
-  // method or the path. kDeadlineExceeded: the response has not ended, as that of a watch does not.
+  // a result, whatever its status code; an embedded cluster needs no listener. kInvalidArgument:
+  // the method or the path. kDeadlineExceeded: the response has not ended, as that of a watch does
+  // not.
   virtual absl::StatusOr<ApiResponse> Request(const ApiRequest& /*request*/) {
     return absl::UnimplementedError("this cluster takes no general requests");
   }

@@ -66,9 +66,9 @@ struct WorkerOptions {
   // As ClusterOptions::devices and ClusterOptions::direct_routing.
   std::string devices;
   bool direct_routing = false;
-  std::string eviction_hard;  // As ClusterOptions::eviction_hard.
-  bool strict = false;        // As ClusterOptions::strict.
-  int64_t pod_max_pids = 0;   // As ClusterOptions::pod_max_pids.
+  std::string eviction_hard;              // As ClusterOptions::eviction_hard.
+  bool strict = false;                    // As ClusterOptions::strict.
+  int64_t pod_max_pids = 0;               // As ClusterOptions::pod_max_pids.
   std::shared_ptr<LogReceiver> log = {};  // As ClusterOptions::log.
 };
 

@@ -117,6 +117,9 @@ class LocalCluster final : public ProcessBound,
   }
   absl::StatusOr<std::string> TestRequest(const std::string& method, const std::string& path,
                                           const std::string& body) override;
+  absl::StatusOr<ApiResponse> Request(const ApiRequest& request) override {
+    return Inside([&] { return parts_.api.Request(request, nullptr); });
+  }
   absl::Status PublishMetric(const PublishedMetric& metric) override {
     return Inside([&] { return sdk::StoreMetric(metric, &objects(), client(), front()); });
   }

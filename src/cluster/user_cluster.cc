@@ -34,6 +34,10 @@ class LocalCluster::Acting final
       return state.Unchecked()->WorkloadCalls::Scale(object, replicas);
     });
   }
+  absl::StatusOr<ApiResponse> Request(const ApiRequest& request) override {
+    return Enter(
+        [&](State& state) { return state.cluster->parts_.api.Request(request, state.user.get()); });
+  }
   absl::Status PublishMetric(const PublishedMetric& metric) override {
     return Enter([&](State& state) {
       return sdk::StoreMetric(metric, &state.objects, &state.client, state.cluster->front());

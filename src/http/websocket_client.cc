@@ -143,8 +143,10 @@ void WebSocketClient::StartFrames() {
   callbacks.recv_callback = [](wslay_event_context* context, uint8_t* bytes, size_t room, int,
                                void* user) {
     auto* self = static_cast<WebSocketClient*>(user);
+    if (self->may_read_bytes_ == 0) return ResultForWslay(context, CURLE_AGAIN, 0);
     size_t size = 0;
     const CURLcode code = curl_easy_recv(self->transfer_->handle(), bytes, room, &size);
+    self->may_read_bytes_ -= std::min(size, self->may_read_bytes_);
     self->at_end_ = code == CURLE_OK && size == 0;
     return ResultForWslay(context, code, size);
   };
@@ -188,8 +190,10 @@ void WebSocketClient::Send(absl::string_view message) {
   wslay_event_queue_msg(context_.get(), &frame);
 }
 
-absl::Status WebSocketClient::Transfer(std::function<void(absl::string_view)> on_message) {
+absl::Status WebSocketClient::Transfer(std::function<void(absl::string_view)> on_message,
+                                       size_t max_read_bytes) {
   on_message_ = std::move(on_message);
+  may_read_bytes_ = max_read_bytes;
   // After a failed send, what the server said last may still be waiting to be read.
   if (wslay_event_send(context_.get()) != 0) wslay_event_shutdown_write(context_.get());
   if (wslay_event_recv(context_.get()) == 0 || at_end_) return absl::OkStatus();

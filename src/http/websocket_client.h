@@ -9,6 +9,7 @@
 
 #include <wslay/wslay.h>
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -37,7 +38,10 @@ class WebSocketClient {
   // Queues a binary message.
   void Send(absl::string_view message);
   // Sends and receives what it can without blocking. kUnavailable: the connection broke.
-  absl::Status Transfer(std::function<void(absl::string_view message)> on_message);
+  absl::Status Transfer(std::function<void(absl::string_view message)> on_message,
+                        size_t max_read_bytes = SIZE_MAX);
+  // Whether the last Transfer stopped at `max_read_bytes`. Poll may not report the rest.
+  bool reached_read_limit() const { return may_read_bytes_ == 0; }
 
  private:
   explicit WebSocketClient(ClientOptions options);
@@ -51,6 +55,7 @@ class WebSocketClient {
   std::unique_ptr<ClientTransfer> transfer_;
   int fd_ = -1;
   bool at_end_ = false;
+  size_t may_read_bytes_ = SIZE_MAX;
   std::function<void(absl::string_view)> on_message_;
   std::unique_ptr<wslay_event_context, void (*)(wslay_event_context*)> context_;
 };

@@ -13,6 +13,7 @@
 #include "runtime/image/manifest.h"
 #include "sdk/images/image_definition.h"
 #include "sdk/pods/workload_pods.h"
+#include "sdk/queues/read_report.h"
 
 namespace skiff::images {
 namespace {
@@ -148,8 +149,9 @@ class StepPod {
       if (absl::IsNotFound(status)) return absl::AbortedError("its pod was deleted");
       if (!absl::IsDeadlineExceeded(status)) return status;
       if (interval % kIntervalsBetweenReports != 0) continue;
-      task_.progress(
-          absl::StrCat("waiting: ", sdk::ExplainPods(*task_.objects, ref_, false), "\n"));
+      const auto read_queue = std::bind_front(sdk::ReadQueueReport, std::ref(*task_.objects));
+      task_.progress(absl::StrCat(
+          "waiting: ", sdk::ExplainPods(*task_.objects, ref_, false, read_queue), "\n"));
     }
     return absl::CancelledError("it was cancelled");
   }

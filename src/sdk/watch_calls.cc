@@ -1,7 +1,6 @@
 // Waits, watches and logs, for every transport.
 #include "base/notification.h"
 #include "base/status.h"
-#include "sdk/objects/subscription.h"
 #include "sdk/pods/log_stream.h"
 #include "sdk/workload_calls.h"
 
@@ -19,16 +18,8 @@ absl::StatusOr<std::unique_ptr<Subscription>> WorkloadCalls::Watch(
     std::function<void(absl::Status)> on_end) {
   return With([&](const OpenParts& parts) -> absl::StatusOr<std::unique_ptr<Subscription>> {
     if (on_event == nullptr) return absl::InvalidArgumentError("on_event: want a function");
-    SKIFF_ASSIGN_OR_RETURN(const api::ResourceInfo* resource, parts.objects.Resolve(query.kind));
-    SKIFF_RETURN_IF_ERROR(CheckSelectors(query, *resource));
-    client::ListOptions options;
-    if (resource->namespaced) options.name_space = query.name_space;
-    options.label_selector = query.label_selector;
-    options.field_selector = query.field_selector;
     return parts.streams.Open(std::move(on_end), [&](OpenStreams::OnEnd end) {
-      return absl::StatusOr<std::unique_ptr<Subscription>>(
-          Subscribe(parts.api, parts.loop, *resource, std::move(options), std::move(on_event),
-                    std::move(end)));
+      return parts.objects.Watch(query, std::move(on_event), std::move(end));
     });
   });
 }

@@ -111,7 +111,40 @@ std::string ProblemOfImageStep(const ImageStep& step) {
   return "its kind is unknown";
 }
 
+api::JsonValue EncodeDefinitionTexts(const std::vector<std::string>& texts) {
+  api::JsonValue array = api::JsonValue::Array();
+  for (const std::string& text : texts) array.items().push_back(api::JsonValue::String(text));
+  return array;
+}
+
+api::JsonValue EncodeImageStep(const ImageStep& step) {
+  api::JsonValue value = EncodeDefinitionTexts(step.arguments);
+  if (step.kind == StepKind::kWorkdir) value = api::JsonValue::String(step.arguments.at(0));
+  if (step.kind == StepKind::kEnv) value = api::JsonValue::Object();
+  for (const auto& [name, text] : step.env) value.Member(name) = api::JsonValue::String(text);
+  api::JsonValue json = api::JsonValue::Object();
+  for (const StepName& name : kStepNames) {
+    if (name.kind == step.kind) json.Member(name.json) = value;
+  }
+  if (!step.secrets.empty()) json.Member("secrets") = EncodeDefinitionTexts(step.secrets);
+  if (!step.index_url.empty()) json.Member("indexUrl") = api::JsonValue::String(step.index_url);
+  return json;
+}
+
 }  // namespace
+
+api::JsonValue EncodeImageDefinition(const ImageDefinition& definition) {
+  api::JsonValue json = api::JsonValue::Object();
+  const bool has_rootfs = !definition.rootfs.empty();
+  json.Member(has_rootfs ? "rootfs" : "registry") =
+      api::JsonValue::String(has_rootfs ? definition.rootfs : definition.reference);
+  if (!definition.pull_secrets.empty()) {
+    json.Member("pullSecrets") = EncodeDefinitionTexts(definition.pull_secrets);
+  }
+  api::JsonValue& steps = json.Member("steps") = api::JsonValue::Array();
+  for (const ImageStep& step : definition.steps) steps.items().push_back(EncodeImageStep(step));
+  return json;
+}
 
 absl::StatusOr<ImageDefinition> ParseImageDefinition(const api::JsonValue& json) {
   ImageDefinition out;

@@ -17,6 +17,9 @@ namespace skiff::sdk {
 absl::StatusOr<ImageDefinition> ParseImageDefinition(const api::JsonValue& json);
 absl::StatusOr<ImageDefinition> ParseImageDefinitionText(const std::string& json);
 
+// Returns the JSON form of a definition that CheckImageDefinition accepts.
+api::JsonValue EncodeImageDefinition(const ImageDefinition& definition);
+
 // kInvalidArgument names the step.
 absl::Status CheckImageDefinition(const ImageDefinition& definition);
 

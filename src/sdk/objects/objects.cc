@@ -275,12 +275,26 @@ absl::StatusOr<client::ListResult> Objects::List(const ListQuery& query) {
 absl::StatusOr<client::ListResult> Objects::List(const api::ResourceInfo& resource,
                                                  const ListQuery& query) {
   return Await<client::ListResult>(loop_, [&](client::Callback<client::ListResult> done) {
-    client::ListOptions options;
-    options.name_space = NamespaceFor(resource, query.name_space);
-    options.label_selector = query.label_selector;
-    options.field_selector = query.field_selector;
-    client_->List(resource, options, loop_, std::move(done));
+    client_->List(resource, ListOptionsOf(resource, query), loop_, std::move(done));
   });
+}
+
+client::ListOptions Objects::ListOptionsOf(const api::ResourceInfo& resource,
+                                           const ListQuery& query) {
+  client::ListOptions options;
+  options.name_space = NamespaceFor(resource, query.name_space);
+  options.label_selector = query.label_selector;
+  options.field_selector = query.field_selector;
+  return options;
+}
+
+absl::StatusOr<std::unique_ptr<Subscription>> Objects::Watch(
+    const ListQuery& query, std::function<void(WatchEvent)> on_event,
+    std::function<void(absl::Status)> on_end) {
+  SKIFF_ASSIGN_OR_RETURN(const api::ResourceInfo* resource, Resolve(query.kind));
+  SKIFF_RETURN_IF_ERROR(CheckSelectors(query, *resource));
+  return Subscribe(client_, loop_, *resource, ListOptionsOf(*resource, query), std::move(on_event),
+                   std::move(on_end));
 }
 
 absl::StatusOr<std::string> Objects::ListJson(const ListQuery& query) {

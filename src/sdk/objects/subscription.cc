@@ -119,7 +119,12 @@ class Stream : public std::enable_shared_from_this<Stream> {
       known_[key] = object;
       return Emit(skiff::WatchEvent::Type::kAdded, object);
     }
-    if (it->second->revision() == object->revision()) return;
+    if (it->second->meta().resource_version() == object->meta().resource_version()) return;
+    if (it->second->meta().uid() != object->meta().uid()) {  // It was replaced between two lists.
+      Emit(skiff::WatchEvent::Type::kDeleted, std::exchange(it->second, object));
+      if (!stopped_) Emit(skiff::WatchEvent::Type::kAdded, object);
+      return;
+    }
     it->second = object;
     Emit(skiff::WatchEvent::Type::kModified, object);
   }
@@ -230,9 +235,12 @@ std::unique_ptr<Subscription> Subscribe(client::Client* client, Executor* loop,
                                         const api::ResourceInfo& resource,
                                         client::ListOptions options,
                                         std::function<void(skiff::WatchEvent)> on_event,
-                                        std::function<void(absl::Status)> on_end) {
+                                        std::function<void(absl::Status)> on_end,
+                                        std::optional<client::ListResult> listed) {
   First first;
-  if (!loop->InLoop() || VirtualTime::OnDriver()) {
+  if (listed.has_value()) {
+    first = *std::move(listed);
+  } else if (!loop->InLoop() || VirtualTime::OnDriver()) {
     first = Await<client::ListResult>(loop, [&](client::Callback<client::ListResult> done) {
       client->List(resource, options, loop, std::move(done));
     });

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "client/client.h"
 #include "skiff/cluster.h"
@@ -20,11 +21,12 @@ std::unique_ptr<Subscription> SubscribeObjects(
     std::function<void(absl::Status)> on_end, std::function<void(bool empty)> on_listed = nullptr);
 
 // The same, with the objects in JSON, and of all changes from this call on: it blocks until it has
-// seen what is there, or could not, unless it is called on `loop`.
+// seen what is there, or could not, unless it is called on `loop` or is given that as `listed`.
 std::unique_ptr<Subscription> Subscribe(client::Client* client, Executor* loop,
                                         const api::ResourceInfo& resource,
                                         client::ListOptions options,
                                         std::function<void(skiff::WatchEvent)> on_event,
-                                        std::function<void(absl::Status)> on_end);
+                                        std::function<void(absl::Status)> on_end,
+                                        std::optional<client::ListResult> listed = std::nullopt);
 
 }  // namespace skiff::sdk

@@ -1,5 +1,6 @@
 #include "sdk/pods/log_stream.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "apiserver/http/pod_host.h"
 #include "base/callback.h"
@@ -43,16 +44,25 @@ class LogSubscription final : public Subscription {
   std::shared_ptr<bool> open_;
 };
 
-}  // namespace
+struct LogSource {
+  client::NodeApi* node;
+  std::string pod;
+  std::string container;
+  bool checked = true;  // Whether the pod is known to have that container.
+};
 
-absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
-                                                        client::NodeDirectory* nodes,
-                                                        Executor* loop, const LogQuery& query,
-                                                        std::function<void(std::string)> on_data,
-                                                        std::function<void(absl::Status)> on_end) {
-  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr found,
-                         FindTargetPod(objects, query.name_space, query.pod, query.container));
-  const auto& pod = found->As<corev1::Pod>();
+absl::StatusOr<LogSource> FindLogSource(Objects& objects, client::NodeDirectory* nodes,
+                                        const LogQuery& query) {
+  const absl::StatusOr<api::ObjectPtr> found =
+      FindTargetPod(objects, query.name_space, query.pod, query.container);
+  // Over a connection, the right to read pods/log is enough: the API server finds the node.
+  if (absl::IsPermissionDenied(found.status()) && !absl::StrContains(query.pod, '/')) {
+    if (client::NodeApi* any = nodes->Find("")) {
+      return LogSource{any, query.pod, query.container, /*checked=*/false};
+    }
+  }
+  SKIFF_RETURN_IF_ERROR(found.status());
+  const auto& pod = (*found)->As<corev1::Pod>();
   if (pod.spec().node_name().empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("pod ", query.pod, " does not have a host assigned"));
@@ -62,20 +72,43 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
     return absl::UnavailableError(
         absl::StrCat("node ", pod.spec().node_name(), " cannot be reached"));
   }
-  client::LogOptions options;
-  options.container = query.container;
-  if (options.container.empty() && query.pod != pod.metadata().name()) {
-    options.container = DefaultContainerOf(pod);
-  } else if (options.container.empty()) {
+  std::string container = query.container;
+  if (container.empty() && query.pod != pod.metadata().name()) {
+    container = DefaultContainerOf(pod);
+  } else if (container.empty()) {
     if (pod.spec().containers_size() != 1) {
       return absl::InvalidArgumentError(
           absl::StrCat("a container name must be specified for pod ", query.pod));
     }
-    options.container = pod.spec().containers(0).name();
-  } else if (!apiserver::http::ContainerOf(pod, options.container).ok()) {
+    container = pod.spec().containers(0).name();
+  } else if (!apiserver::http::ContainerOf(pod, container).ok()) {
     return absl::NotFoundError(
-        absl::StrCat("container ", options.container, " is not valid for pod ", query.pod));
+        absl::StrCat("container ", container, " is not valid for pod ", query.pod));
   }
+  return LogSource{node, pod.metadata().name(), container};
+}
+
+// Tells apart the requests that are refused with 400 BadRequest.
+absl::Status ClassifyLogRefusal(const absl::Status& status, bool checked) {
+  if (!absl::IsInvalidArgument(status)) return status;
+  if (!checked && absl::StrContains(status.message(), "is not valid for pod")) {
+    return absl::NotFoundError(status.message());
+  }
+  if (!checked && absl::StrContains(status.message(), "container name must be")) return status;
+  // It is right to ask, only too early: the container is still waiting to start.
+  return absl::FailedPreconditionError(status.message());
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
+                                                        client::NodeDirectory* nodes,
+                                                        Executor* loop, const LogQuery& query,
+                                                        std::function<void(std::string)> on_data,
+                                                        std::function<void(absl::Status)> on_end) {
+  SKIFF_ASSIGN_OR_RETURN(const LogSource source, FindLogSource(objects, nodes, query));
+  client::LogOptions options;
+  options.container = source.container;
   options.follow = query.follow;
   options.previous = query.previous;
   options.tail_lines = query.tail_lines;
@@ -97,14 +130,10 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
   };
   auto stream = Await<std::unique_ptr<client::LogStream>>(
       loop, [&](client::Callback<std::unique_ptr<client::LogStream>> started) {
-        node->StreamLogs(query.name_space, pod.metadata().name(), std::move(options), loop,
-                         std::move(sink), std::move(started));
+        source.node->StreamLogs(query.name_space, source.pod, std::move(options), loop,
+                                std::move(sink), std::move(started));
       });
-  // It is right to ask, only too early: the container is still waiting to start.
-  if (absl::IsInvalidArgument(stream.status())) {
-    return absl::FailedPreconditionError(stream.status().message());
-  }
-  SKIFF_RETURN_IF_ERROR(stream.status());
+  SKIFF_RETURN_IF_ERROR(ClassifyLogRefusal(stream.status(), source.checked));
   return std::make_unique<LogSubscription>(loop, *std::move(stream), std::move(open));
 }
 

@@ -5,6 +5,7 @@
 
 #include "apiserver/http/pod_host.h"
 #include "base/status.h"
+#include "sdk/sandboxes/plain_session.h"
 
 namespace skiff::sdk {
 namespace {
@@ -21,8 +22,9 @@ class ClusterLink final : public SandboxLink {
   absl::StatusOr<UniqueFd> OpenSession() override {
     return WhileOpen([&]() -> absl::StatusOr<UniqueFd> {
       const auto& pod = pod_->As<corev1::Pod>();
+      if (IsPlain()) SKIFF_RETURN_IF_ERROR(CheckStillRunning());
       SKIFF_ASSIGN_OR_RETURN(client::NodeApi * node, apiserver::http::HostOf(pod, host_.nodes));
-      return host_.sessions->Open(node, pod, kSandboxContainer);
+      return host_.sessions->Open(node, pod, kSandboxContainer, IsPlain());
     });
   }
 
@@ -57,7 +59,21 @@ class ClusterLink final : public SandboxLink {
     });
   }
 
+  bool IsPlain() const override {
+    return host_.connected && IsPlainSandbox(pod_->As<corev1::Pod>());
+  }
+
  private:
+  // Plain exec addresses a pod by its name alone, which may be another pod's by now.
+  absl::Status CheckStillRunning() const {
+    SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr now, host_.objects->Get(ref_));
+    if (now->meta().uid() == pod_->meta().uid() &&
+        now->As<corev1::Pod>().status().phase() == "Running") {
+      return absl::OkStatus();
+    }
+    return absl::UnavailableError("its pod is not running");
+  }
+
   template <typename Call>
   std::invoke_result_t<Call> WhileOpen(Call call) {
     const Gate::Pass pass(host_.gate.get());

@@ -4,6 +4,7 @@
 
 #include "base/status.h"
 #include "http/client.h"
+#include "sdk/sandboxes/plain_files.h"
 #include "sdk/sandboxes/session_command.h"
 #include "sdk/sandboxes/session_files.h"
 #include "sdk/sandboxes/tree_copy.h"
@@ -88,12 +89,17 @@ class PodSandbox final : public Sandbox {
   absl::Status StreamFile(const std::string& path,
                           const std::function<absl::Status(absl::string_view)>& take,
                           const FileOptions& options) override {
+    if (identity_.link->IsPlain()) {
+      SKIFF_ASSIGN_OR_RETURN(const std::string content, ReadFileByExec(*this, path, options));
+      return take(content);
+    }
     int64_t budget = options.max_bytes;
     return WithFiles(options, [&](SessionFiles& files) { return files.Read(path, &budget, take); });
   }
 
   absl::Status WriteFile(const std::string& path, absl::string_view data,
                          const FileOptions& options) override {
+    if (identity_.link->IsPlain()) return WriteFileByExec(*this, path, data, options);
     return WithFiles(options,
                      [&](SessionFiles& files) { return files.Write(path, options.mode, data); });
   }

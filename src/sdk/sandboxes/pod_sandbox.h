@@ -1,5 +1,5 @@
-// Sandbox for one pod, over any way to reach it: in this process, or through a binding's HTTP
-// client. Each call opens a session of its own.
+// Sandbox for one pod, over any way to reach it: in this process, over HTTPS, or through a host
+// program's callbacks. Each call opens a session of its own.
 //
 // Threads: as Sandbox.
 #pragma once
@@ -25,6 +25,8 @@ class SandboxLink {
   // As Sandbox::Snapshot and Sandbox::Terminate.
   virtual absl::StatusOr<std::string> SaveImage(const std::string& name) = 0;
   virtual absl::Status DeletePod() = 0;
+  // Returns whether sessions serve only foreground commands (plain_session.h).
+  virtual bool IsPlain() const { return false; }
 };
 
 std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link);
@@ -34,8 +36,9 @@ absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& r
                                             absl::Duration timeout);
 
 // Creates a sandbox's pod through `objects`, and returns what `cluster` finds under its name. A
-// failure deletes the pod.
+// failure deletes the pod. `portable` is as in ManifestOfSandbox.
 absl::StatusOr<std::unique_ptr<Sandbox>> StartSandbox(Cluster* cluster, Objects& objects,
-                                                      const SandboxOptions& options);
+                                                      const SandboxOptions& options,
+                                                      bool portable = false);
 
 }  // namespace skiff::sdk

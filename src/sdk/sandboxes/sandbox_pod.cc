@@ -14,6 +14,7 @@
 #include "base/sandbox_words.h"
 #include "base/status.h"
 #include "runtime/linux/head/session_protocol.h"
+#include "sdk/sandboxes/plain_session.h"
 
 namespace skiff::sdk {
 namespace {
@@ -126,7 +127,7 @@ std::string WhyContainerEnded(const corev1::Pod& pod,
   if (ended.reason() == "OOMKilled") return "it ran out of memory";
   if (ended.reason() == "StartError") return "it could not start: " + ended.message();
   const auto& command = pod.spec().containers(0).command();
-  const int expired = !command.empty() && command[0] == "sleep" ? 0 : kLifetimeExitCode;
+  const int expired = IsPlainSandbox(pod) ? 0 : kLifetimeExitCode;
   if (command.size() == 2 && ended.exit_code() == expired) {
     return absl::StrCat("its lifetime of ", command[1], " seconds is over");
   }

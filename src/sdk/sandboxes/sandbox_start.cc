@@ -23,9 +23,9 @@ absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& r
 }
 
 absl::StatusOr<std::unique_ptr<Sandbox>> StartSandbox(Cluster* cluster, Objects& objects,
-                                                      const SandboxOptions& options) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
-                         ManifestOfSandbox(options, /*portable=*/false));
+                                                      const SandboxOptions& options,
+                                                      bool portable) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string manifest, ManifestOfSandbox(options, portable));
   SKIFF_ASSIGN_OR_RETURN(const std::string stored, objects.Create(manifest, options.name_space));
   corev1::Pod created;
   SKIFF_RETURN_IF_ERROR(api::DecodeJson(stored, &created));

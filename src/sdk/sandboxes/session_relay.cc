@@ -5,11 +5,14 @@
 #include <cerrno>
 #include <set>
 
+#include "absl/strings/str_cat.h"
 #include "base/sandbox_words.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
 #include "loops/await.h"
 #include "runtime/linux/descriptor_stream.h"
+#include "runtime/linux/head/session_protocol.h"
+#include "sdk/sandboxes/plain_session.h"
 #include "sdk/sandboxes/session_stream.h"
 
 namespace skiff::sdk {
@@ -20,6 +23,14 @@ struct SessionRelay::Relayed {
   enum Side { kNode, kSocket };
   std::unique_ptr<ProcessStream> streams[2];
   bool node_ended = false;
+  bool node_has_answered = false;
+  std::string failure;  // A frame that says why the node's stream ended without a session.
+
+  void EndSocket() {
+    if (!failure.empty()) streams[kSocket]->Write(std::move(failure));
+    streams[kSocket]->CloseInput();
+    streams[kSocket]->PauseOutput(false);
+  }
 };
 
 struct SessionRelay::RelayLoop {
@@ -34,20 +45,24 @@ struct SessionRelay::RelayLoop {
       };
     };
     ProcessSink sink;
-    sink.on_output = with([](auto&, ProcessStream& own, ProcessStream& other, Output, auto data) {
-      if (!other.Write(std::move(data))) own.PauseOutput(true);
-    });
+    sink.on_output =
+        with([side](auto& self, ProcessStream& own, ProcessStream& other, Output, auto data) {
+          if (side == Relayed::kNode) self->node_has_answered = true;
+          if (!other.Write(std::move(data))) own.PauseOutput(true);
+        });
     sink.on_drained = with([](auto&, auto&, ProcessStream& other) { other.PauseOutput(false); });
     sink.on_output_end = with([](auto&, auto&, ProcessStream& other) { other.CloseInput(); });
     // The socket's stream ends last, once the client has got everything and has closed its end.
-    sink.on_end = [this, weak = std::weak_ptr(session), side](const absl::StatusOr<int>&) {
+    sink.on_end = [this, weak = std::weak_ptr(session), side](const absl::StatusOr<int>& end) {
       const Session self = weak.lock();
       if (self == nullptr) return;
       if (side == Relayed::kSocket) return Drop(self);
       self->node_ended = true;
-      if (self->streams[Relayed::kSocket] == nullptr) return;
-      self->streams[Relayed::kSocket]->CloseInput();
-      self->streams[Relayed::kSocket]->PauseOutput(false);
+      if (!end.ok() && !self->node_has_answered) {
+        const std::string text = absl::StrCat("0 ", end.status().message().substr(0, 4096));
+        self->failure = FrameHeader(kFrameFailure, text.size()) + text;
+      }
+      if (self->streams[Relayed::kSocket] != nullptr) self->EndSocket();
     };
     return sink;
   }
@@ -68,7 +83,7 @@ struct SessionRelay::RelayLoop {
                       [this, session](absl::StatusOr<std::unique_ptr<ProcessStream>> stream) {
                         if (!stream.ok()) return Drop(session);
                         session->streams[Relayed::kSocket] = *std::move(stream);
-                        if (session->node_ended) session->streams[Relayed::kSocket]->CloseInput();
+                        if (session->node_ended) session->EndSocket();
                       });
     return absl::OkStatus();
   }
@@ -84,7 +99,7 @@ SessionRelay::SessionRelay() = default;
 SessionRelay::~SessionRelay() { Stop(); }
 
 absl::StatusOr<UniqueFd> SessionRelay::Open(client::NodeApi* node, const corev1::Pod& pod,
-                                            const std::string& container) {
+                                            const std::string& container, bool plain) {
   RelayLoop* loop = nullptr;
   {
     const MutexLock lock(&mutex_);
@@ -99,20 +114,27 @@ absl::StatusOr<UniqueFd> SessionRelay::Open(client::NodeApi* node, const corev1:
   request.stdin = true;
   request.stderr = false;
   request.session_socket = theirs;
+  const OpenContainerProcess open = [node, loop, container, name = pod.metadata().name(),
+                                     name_space = pod.metadata().namespace_()](
+                                        ProcessRequest wanted, ProcessSink sink,
+                                        ProcessStarted started) {
+    node->OpenProcess(name_space, name, container, std::move(wanted), &loop->executor,
+                      std::move(sink), std::move(started));
+  };
   const auto opened = Await<bool>(nullptr, [&](client::Callback<bool> done) {
     auto session = std::make_shared<Relayed>();
     ProcessSink sink = loop->SinkOf(session, Relayed::kNode);
-    node->OpenProcess(pod.metadata().namespace_(), pod.metadata().name(), container,
-                      std::move(request), &loop->executor, std::move(sink),
-                      [loop, theirs, session = std::move(session), done = std::move(done)](
-                          absl::StatusOr<std::unique_ptr<ProcessStream>> stream) mutable {
-                        absl::Status status = stream.status();
-                        if (status.ok() && theirs->valid()) {
-                          session->streams[Relayed::kNode] = *std::move(stream);
-                          status = loop->Relay(session, std::move(*theirs));
-                        }
-                        std::move(done)(status.ok() ? absl::StatusOr<bool>(true) : status);
-                      });
+    ProcessStarted started = [loop, theirs, session = std::move(session), done = std::move(done)](
+                                 absl::StatusOr<std::unique_ptr<ProcessStream>> stream) mutable {
+      absl::Status status = stream.status();
+      if (status.ok() && theirs->valid()) {
+        session->streams[Relayed::kNode] = *std::move(stream);
+        status = loop->Relay(session, std::move(*theirs));
+      }
+      std::move(done)(status.ok() ? absl::StatusOr<bool>(true) : status);
+    };
+    if (plain) return OpenPlainSession(open, &loop->executor, std::move(sink), std::move(started));
+    open(std::move(request), std::move(sink), std::move(started));
   });
   SKIFF_RETURN_IF_ERROR(opened.status());
   return ours;

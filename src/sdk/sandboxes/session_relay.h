@@ -22,9 +22,10 @@ class SessionRelay {
   SessionRelay();
   ~SessionRelay();
 
-  // Blocks until the session is open.
+  // Blocks until the session is open. With `plain`, the node is asked only for plain exec
+  // (plain_session.h).
   absl::StatusOr<UniqueFd> Open(client::NodeApi* node, const corev1::Pod& pod,
-                                const std::string& container);
+                                const std::string& container, bool plain);
   // Ends the relayed sessions and joins the loop. No call of Open may be under way or follow.
   void Stop();
 

@@ -56,18 +56,25 @@ absl::Status ErrorOfFailureFrame(absl::string_view payload) {
   return error_number == 0 ? SessionBroken(parts.second) : SandboxErrno(error_number, parts.second);
 }
 
-size_t FramePayloadSize(const char* header) {
-  uint32_t length = 0;
-  std::memcpy(&length, header + 1, sizeof length);
-  return ntohl(length);
-}
-
 absl::Status BrokenByErrno(ssize_t result) {
   const bool closed = result == 0 || errno == EPIPE || errno == ECONNRESET;
   return SessionBroken(closed ? "it was closed" : strerrordesc_np(errno));
 }
 
 }  // namespace
+
+size_t FramePayloadSize(const char* header) {
+  uint32_t length = 0;
+  std::memcpy(&length, header + 1, sizeof length);
+  return ntohl(length);
+}
+
+std::string FrameHeader(char type, size_t size) {
+  std::string header(kFrameHeaderBytes, type);
+  const uint32_t length = htonl(static_cast<uint32_t>(size));
+  std::memcpy(&header[1], &length, sizeof length);
+  return header;
+}
 
 absl::Status SandboxErrno(int error_number, const std::string& message) {
   const char* const name = strerrorname_np(error_number);
@@ -158,10 +165,7 @@ absl::Status SessionStream::SendBytes(absl::string_view bytes) {
 }
 
 absl::Status SessionStream::SendHeader(char type, size_t size) {
-  char header[kFrameHeaderBytes] = {type};
-  const uint32_t length = htonl(static_cast<uint32_t>(size));
-  std::memcpy(header + 1, &length, sizeof length);
-  return SendBytes({header, sizeof header});
+  return SendBytes(FrameHeader(type, size));
 }
 
 absl::Status SessionStream::Send(char type, absl::string_view payload) {

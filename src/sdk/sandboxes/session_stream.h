@@ -16,6 +16,10 @@
 
 namespace skiff::sdk {
 
+// Write and read the kFrameHeaderBytes that begin a frame.
+std::string FrameHeader(char type, size_t size);
+size_t FramePayloadSize(const char* header);
+
 // Returns an error for `error_number` whose Kubernetes reason is the number's name, such as
 // "ENOENT". The bindings make their language's file errors from it.
 absl::Status SandboxErrno(int error_number, const std::string& message);

@@ -1,4 +1,5 @@
-// Serves the API to HTTP clients, pods and workers, if the option `listen` is set.
+// Serves the API to HTTP clients, pods and workers, if the option `listen` is set, and to
+// Cluster::Request in any case.
 //
 // Threads: as Component. After Start, any thread may use the accessors, also after Release.
 #pragma once
@@ -8,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "http/client.h"
 #include "images/image_routes.h"
 #include "server/components/node_components.h"
 #include "server/control_plane/api_listen.h"
@@ -36,6 +38,7 @@ class ApiComponent final : public Component {
         additions_(std::move(additions)) {}
 
   absl::Status Start() override;
+  void Interrupt(const absl::Status& /*why*/) override { closing_.Cancel(); }
   absl::Status Stop(const StopRequest& request) override;
   void Release() override;
 
@@ -46,8 +49,13 @@ class ApiComponent final : public Component {
   // Returns the administrator's kubeconfig. `rotated` takes a lock, to follow the client CA.
   std::string AdminKubeconfig(bool rotated) const;
 
+  // Sends a request over a socket pair, as the administrator or else as `user`. Without a listener,
+  // the first call starts the server's threads. Not during or after Stop.
+  absl::StatusOr<ApiResponse> Request(const ApiRequest& request, const client::User* user);
+
  private:
   absl::StatusOr<std::optional<TlsContext>> MakeTls(const ListenAddress& where);
+  absl::Status ServeWithoutListener();
   absl::Status MakeAccess();
   absl::Status MakeThreads(const std::optional<TlsContext>& tls);
   void AcceptWorkers(const ListenAddress& where, const std::string& bound);
@@ -66,6 +74,8 @@ class ApiComponent final : public Component {
   std::unique_ptr<WorkerRoutes> worker_routes_;
   std::unique_ptr<images::ImageRoutes> image_routes_;
   std::unique_ptr<ApiThreads> threads_;
+  Mutex late_start_;
+  http::Cancellation closing_;
 };
 
 }  // namespace skiff::server

@@ -56,6 +56,9 @@ class ApiThreads {
   // Takes connections of this socket as well, which is bound.
   absl::Status ListenOn(UniqueFd bound) { return listener_->ListenOn(std::move(bound)); }
 
+  // Serves a connection that did not come from a listener. Does not block.
+  void Take(UniqueFd connection);
+
   // From now on requests may be answered by this member, whose address discovery gives. Null: it
   // can be reached no more. `leads`: whether it leads the others; any thread. Its store is closed
   // before this is destroyed, for what is being written then is answered here.
@@ -75,7 +78,6 @@ class ApiThreads {
     std::unique_ptr<apiserver::http::HttpServer> http;
   };
 
-  void Take(UniqueFd connection);
   void ServeWorkerRoute(const std::shared_ptr<http::Exchange>& exchange, Executor* loop);
 
   const std::shared_ptr<const apiserver::http::Access> access_;

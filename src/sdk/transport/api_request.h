@@ -1,0 +1,16 @@
+// Converts the argument and the result of Cluster::Request, for every transport.
+//
+// Threads: any; pure.
+#pragma once
+
+#include "sdk/transport/api_connection.h"
+#include "skiff/connect.h"
+
+namespace skiff::sdk {
+
+// kInvalidArgument: the method or the path.
+absl::StatusOr<ApiCall> CallOfRequest(const ApiRequest& request);
+
+absl::StatusOr<ApiResponse> ResponseOfCall(absl::StatusOr<http::ClientResponse> response);
+
+}  // namespace skiff::sdk

@@ -1,0 +1,67 @@
+// Maps kinds, written as kubectl takes them, to the resources of an API server. It reads API groups
+// as they are needed, and again when a kind is unknown.
+//
+// Threads: any. The calls block.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "api/resource.h"
+#include "base/mutex.h"
+#include "sdk/transport/api_connection.h"
+
+namespace skiff::sdk {
+
+struct ServedResource {
+  std::string group;
+  std::string version;
+  std::string plural;
+  std::string kind;
+  bool namespaced = false;
+  bool scalable = false;
+  std::set<std::string> names;  // In lower case: plural, singular, kind and short names.
+
+  // The row whose messages keep every field, also those that this version of Skiff does not know.
+  const api::ResourceInfo& Untyped() const;
+  // Skiff's own row for the resource, if it has one, and otherwise Untyped().
+  const api::ResourceInfo& Typed() const;
+};
+
+class Discovery {
+ public:
+  explicit Discovery(ApiConnection* connection) : connection_(connection) {}
+
+  // Takes "deploy", "Deployment", "deployments.apps" or "deployments.v1.apps". kNotFound.
+  absl::StatusOr<ServedResource> Named(const std::string& written);
+  // Takes the two fields of a manifest. kNotFound.
+  absl::StatusOr<ServedResource> OfKind(const std::string& api_version, const std::string& kind);
+
+ private:
+  using Resources = std::shared_ptr<const std::vector<ServedResource>>;
+  using Found = absl::StatusOr<std::optional<ServedResource>>;
+
+  absl::StatusOr<Resources> Read(const std::string& api_version);
+  Found FindIn(const std::string& api_version,
+               absl::FunctionRef<bool(const ServedResource&)> matches);
+  Found FindName(const std::string& name, const std::string& group);
+  absl::StatusOr<ServedResource> FindOrReread(const std::string& written,
+                                              absl::FunctionRef<Found()> find);
+
+  ApiConnection* const connection_;
+  Mutex mutex_;
+  std::map<std::string, Resources> by_version_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, ServedResource> by_name_ ABSL_GUARDED_BY(mutex_);
+};
+
+// Returns the path of a resource's objects in `name_space`, or in all namespaces if that is empty.
+absl::StatusOr<std::string> CollectionPath(const api::ResourceInfo& resource,
+                                           const std::string& name_space);
+absl::StatusOr<std::string> ObjectPath(const api::ResourceInfo& resource,
+                                       const std::string& name_space, const std::string& name);
+
+}  // namespace skiff::sdk
