@@ -180,8 +180,8 @@ class Connected(Shared, unittest.TestCase):
             {"apiVersion": f"{rbac}/v1", "kind": "RoleBinding", "metadata": {"name": name},
              "roleRef": {"apiGroup": rbac, "kind": "Role", "name": name},
              "subjects": [{"kind": "ServiceAccount", "name": name, "namespace": "default"}]}])
-        token = self.client._json(
-            "POST", f"/api/v1/namespaces/default/serviceaccounts/{name}/token", body={"spec": {}})
+        token = self.client.request(
+            "POST", f"/api/v1/namespaces/default/serviceaccounts/{name}/token", {"spec": {}}).json()
         config = yaml.safe_load(CLUSTER.kubeconfig)
         config["users"][0]["user"] = {"token": token["status"]["token"]}
         return self.enterContext(skiff.connect(yaml.safe_dump(config)))
@@ -215,8 +215,9 @@ class Connected(Shared, unittest.TestCase):
                             (', "inputs": [{"digest": "x"}]}\n', "no sha256"),
                             (f', "inputs": [{{"digest": "sha256:{"0" * 64}", "size": 9}}]}}\nab',
                              "shorter")]:
-            with self.assertRaisesRegex(skiff.InvalidError, words):
-                self.client._transport.post(path, {}, (definition + rest).encode())
+            response = self.client.request("POST", path, definition + rest)
+            self.assertEqual(response.status, 400)
+            self.assertRegex(response.json()["message"], words)
 
 
 class Embedded(Shared, unittest.TestCase):

@@ -5,8 +5,9 @@ import json
 import os
 import pathlib
 import socket
+import subprocess
+import sys
 import tempfile
-import threading
 import unittest
 from unittest import mock
 
@@ -17,7 +18,6 @@ import yaml
 from aio_cases import AsyncCases
 from client_cases import ENDLESS, ClientCases, deployment
 from simulated import SOON, config_map, pod
-from skiff._http import Body
 from support.dev_cluster import DevCluster
 
 
@@ -70,25 +70,6 @@ class BlockingTest(ClientCases, unittest.TestCase):
             self.cluster.delete("ConfigMap", "a")
         self.cluster.wait("cm", "a", "delete", timeout=SOON)
 
-    def test_a_watch_resumes_and_relists(self):
-        def taken(count):
-            return [(event.type, event.object["metadata"]["name"])
-                    for event in (watch.next(SOON) for _ in range(count))]
-
-        self.cluster.create(config_map("a"))
-        with self.cluster.watch("cm", self.cluster.namespace,
-                                fields="metadata.name!=kube-root-ca.crt") as watch:
-            self.assertEqual(taken(1), [("ADDED", "a")])
-            watch._body.close()
-            self.cluster.create(config_map("b", big="x" * 300000))
-            self.assertEqual(taken(1), [("ADDED", "b")])
-            watch._disconnect(skiff.ExpiredError("too old resource version"))
-            self.cluster.delete("cm", "a")
-            self.cluster.patch("cm", "b", {"data": None})
-            self.assertEqual(taken(2), [("DELETED", "a"), ("MODIFIED", "b")])
-            threading.Timer(0.05, watch.close).start()
-            self.assertEqual(list(watch), [])
-
     def test_a_forked_child_has_connections_of_its_own(self):
         self.cluster.create(config_map("parent"))
         if (child := os.fork()) == 0:
@@ -121,14 +102,6 @@ class AsyncTest(AsyncCases, unittest.IsolatedAsyncioTestCase):
         self.cluster = await skiff.aio.connect(await asyncio.to_thread(in_new_namespace))
         self.addAsyncCleanup(self.cluster.close)
 
-    async def test_a_wait_survives_a_broken_connection(self):
-        handle = await self.cluster.run("x", annotations=ENDLESS)
-        [task] = await self.waiters(handle, 1)
-        [watch] = self.cluster._io._waiting
-        socket.socket.shutdown(watch._body.socket, socket.SHUT_RDWR)
-        await handle.cancel(SOON)
-        self.assertEqual((await task).reason, "Cancelled")
-
     async def test_exec(self):
         await self.cluster.create(pod("shell"))
         await self.cluster.wait("pod", "shell", "condition=Ready", timeout=SOON)
@@ -155,22 +128,25 @@ class ConfigurationTest(unittest.TestCase):
     def test_in_cluster_configuration_uses_the_service_account(self):
         account = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         with skiff.connect(in_new_namespace()) as admin:
-            token = admin._json("POST", admin._path("sa", "default", "") + "/token",
-                                body={"apiVersion": "authentication.k8s.io/v1",
-                                      "kind": "TokenRequest", "spec": {}})["status"]["token"]
+            token = admin.request(
+                "POST", f"/api/v1/namespaces/{admin.namespace}/serviceaccounts/default/token",
+                {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest",
+                 "spec": {}}).json()["status"]["token"]
             admin.wait("cm", "kube-root-ca.crt", "create", timeout=SOON)
             (account / "ca.crt").write_text(admin.get("cm", "kube-root-ca.crt")["data"]["ca.crt"])
         (account / "token").write_text(token)
         (account / "namespace").write_text(admin.namespace)
-        self.enterContext(mock.patch.multiple(
-            "kubernetes.config.incluster_config", SERVICE_TOKEN_FILENAME=f"{account}/token",
-            SERVICE_CERT_FILENAME=f"{account}/ca.crt"))
-        self.enterContext(mock.patch.dict(os.environ, KUBERNETES_SERVICE_HOST="127.0.0.1",
-                                          KUBERNETES_SERVICE_PORT=admin.url.rpartition(":")[2]))
-        with skiff.connect() as cluster, self.assertRaisesRegex(
-                skiff.ForbiddenError, f"serviceaccount:{admin.namespace}:default.*jobs"):
-            self.assertEqual(cluster.namespace, admin.namespace)
-            cluster.run("x")
+        in_pod = """set -e; mount -t tmpfs none /var/run; mkdir -p /var/run/secrets/kubernetes.io
+            cp -r "$1" /var/run/secrets/kubernetes.io/serviceaccount; exec "$0" -c "$2" """
+        program = "import skiff; c = skiff.connect(); print(c.namespace); c.run('x')"
+        done = subprocess.run(
+            ["unshare", "--mount", "sh", "-c", in_pod, sys.executable, account, program],
+            env={**os.environ, "KUBERNETES_SERVICE_HOST": "127.0.0.1",
+                 "KUBERNETES_SERVICE_PORT": admin.url.rpartition(":")[2]},
+            capture_output=True, text=True, check=False)
+        self.assertEqual(done.stdout, admin.namespace + "\n", done.stderr)
+        self.assertRegex(done.stderr,
+                         f"ForbiddenError.*serviceaccount:{admin.namespace}:default.*jobs")
 
     def test_bad_configurations_are_reported(self):
         closed = self.enterContext(socket.socket())
@@ -182,7 +158,8 @@ class ConfigurationTest(unittest.TestCase):
                 (skiff.InvalidError, "not usable", "a: 1\n"),
                 (skiff.UnavailableError, nobody, kubeconfig({"server": nobody})),
                 (skiff.UnavailableError, "certificate", kubeconfig({"tls-server-name": "other"})),
-                (skiff.UnsupportedError, "sets as", kubeconfig(user={"as": "jane"})),
+                (skiff.UnsupportedError, "as-user-extra",
+                 kubeconfig(user={"as": "jane", "as-user-extra": {"a": ["b"]}})),
                 (skiff.ForbiddenError, "Unauthorized", kubeconfig(user={"token": "wrong"}))):
             with self.assertRaisesRegex(error, pattern):
                 skiff.connect(argument)
@@ -220,27 +197,6 @@ class EmbeddedServerTest(unittest.TestCase):
             cluster.wait("pod", "shell", "condition=Ready", timeout=SOON)
             self.assertEqual(cluster.exec("shell", "echo hi"), skiff.ExecResult(0, b"hi\n", b""))
             self.assertEqual(cluster.exec("shell", "exit 3").exit_code, 3)
-
-
-class BodyTest(unittest.TestCase):
-    def read(self, wire, chunked=True, length=None):
-        """Feeds a body byte by byte."""
-        near, far = map(self.enterContext, socket.socketpair())
-        body, data = Body(near, chunked, length), b""
-        for byte in wire:
-            far.send(bytes([byte]))
-            data += body.poll() or b""
-        far.shutdown(socket.SHUT_WR)
-        self.assertEqual(body.poll(), b"")
-        return data
-
-    def test_framings(self):
-        self.assertEqual(self.read(b"3;x=y\r\na\r\n\r\nA\r\n0123456789\r\n0\r\n\r\n"),
-                         b"a\r\n0123456789")
-        self.assertEqual(self.read(b"abc", False, 3), b"abc")
-        self.assertEqual(self.read(b"abc", False), b"abc")
-        for arguments in ((b"3\r\nab",), (b"zz\r\n",), (b"ab", False, 3)):
-            self.assertRaises(skiff.UnavailableError, self.read, *arguments)
 
 
 if __name__ == "__main__":

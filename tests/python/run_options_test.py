@@ -7,6 +7,7 @@ from unittest import mock
 import skiff
 import support
 from simulated import SOON
+from support.api_proxy import ApiProxy, as_other_kubernetes
 
 MINUTE = {"fake.skiff.dev/run-seconds": "60", "fake.skiff.dev/output": "up"}
 
@@ -119,10 +120,9 @@ class OtherKubernetesTest(unittest.TestCase):
     """The client takes this cluster for one that does not know the annotations of `run`."""
 
     def setUp(self):
-        self.cluster = self.enterContext(skiff.Cluster(runtime="fake", listen="127.0.0.1:0"))
-        self.remote = self.enterContext(skiff.connect(self.cluster.kubeconfig))
-        self.assertEqual(self.remote._run_target(), "skiff")
-        self.remote._features = []
+        self.cluster = self.enterContext(skiff.Cluster(runtime="fake", listen="http://127.0.0.1:0"))
+        proxy = self.enterContext(ApiProxy(self.cluster.url, as_other_kubernetes))
+        self.remote = self.enterContext(skiff.connect(proxy.kubeconfig))
 
     def test_what_it_would_ignore_is_refused(self):
         for options in ({"stdin": ""}, {"outputs": ["a"]}, {"network": False}, {"pids": 1},

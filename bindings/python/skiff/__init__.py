@@ -6,8 +6,6 @@
         result = cluster.run_job(manifest)
         print(result.succeeded, cluster.logs(result.containers[0].pod))
 """
-import typing as _typing
-
 from . import errors as errors
 from ._library import lib as _lib
 from ._run import MAX_INPUT_BYTES
@@ -15,6 +13,7 @@ from .backups import (Backup, BackupClaim, RestoredBackup, RestoredClaim, extrac
                       list_backups, restore_backup, verify_backup)
 from .client import Client, Job, connect
 from .cluster import Cluster, ContainerResult, JobResult, check_host
+from .connection import Connection
 from .dashboard import Dashboard
 from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
@@ -25,7 +24,7 @@ from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
 from .objects import UserObjects
 from .queues import Queue, QueueStatus
-from .results import ExecResult, JobOutput, MapResult
+from .results import ExecResult, JobOutput, MapResult, Response
 from .sandbox import Sandbox
 from .sandbox_commands import Command
 from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo, Output
@@ -34,16 +33,6 @@ from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
 from .users import UserClient
 from .worker import JoinToken, Worker, create_join_token, list_join_tokens, revoke_join_token
-
-if _typing.TYPE_CHECKING:
-    from .connection import Connection
-else:
-    def __getattr__(name: str) -> type:
-        if name != "Connection":
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        from .connection import Connection  # HTTP and TLS would slow down `import skiff`.
-
-        return Connection
 
 __version__ = _lib.skiff_version().decode()
 __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerResult", "Controller",
@@ -59,7 +48,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Queue", "QueueStatus",
            "Audit", "Dashboard", "Datastore",
            "Client", "Connection", "ExecResult", "Job", "JobOutput", "UserClient", "connect",
-           "MAX_INPUT_BYTES", "MapResult",
+           "MAX_INPUT_BYTES", "MapResult", "Response",
            "BackgroundCommand", "Command", "CommandExit", "CommandResult", "FileInfo", "Output",
            "Sandbox",
            # Type checkers read only literal names here.

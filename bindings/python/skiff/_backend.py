@@ -110,7 +110,7 @@ class Backend(ABC):
         """Creates a Job that the caller will wait for."""
         return self.create(manifest, namespace)
 
-    def _open_build(self, definition: Object, namespace: str, with_inputs: bool) -> Stream[bytes]:
+    def _open_build(self, definition: Object, namespace: str) -> Stream[bytes]:
         """Starts an image build. _image_builds.py describes the stream."""
         raise errors.UnsupportedError("this client cannot build images")
 

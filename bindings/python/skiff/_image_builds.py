@@ -14,8 +14,8 @@ from .images import Image
 
 Reference = TypeVar("Reference", bound=Optional[str])
 Progress = Callable[[str], object]
-# The first byte of each piece of a build's stream. Only a Connection's can need the inputs.
-PROGRESS, REFERENCE, NEEDS_INPUTS = b"\1", b"\3", b"\4"
+# The first byte of each piece of a build's stream, except for the reference at its end.
+PROGRESS = b"\1"
 
 
 def _log(line: str) -> None:
@@ -25,7 +25,7 @@ def _log(line: str) -> None:
 
 
 async def _follow(io: IO, stream: Stream[bytes], progress: Progress, deadline: Deadline) -> str:
-    """Returns the reference, or "" if the server needs the inputs."""
+    """Returns the reference."""
     decode = codecs.getincrementaldecoder("utf-8")("replace").decode
     partial = last = ""
     while (piece := await io.next(stream, deadline.left())) is not None:
@@ -48,19 +48,16 @@ async def build(backend: Backend, io: IO, image: Image, progress: Progress | Non
     if progress is not None and not callable(progress):
         raise TypeError(f"progress: want a function, not {type(progress).__name__}")
     definition = image._definition()
-    for with_inputs in (False, True):
-        try:
-            with await io.open(backend._open_build, definition, namespace, with_inputs) as stream:
-                if reference := await _follow(io, stream, progress or _log, deadline):
-                    return reference
-        except (errors.UnsupportedError, errors.ForbiddenError):
-            # A plain reference needs no build, so it works on any Kubernetes.
-            if definition["steps"] or definition.get("pullSecrets") or "rootfs" in definition:
-                raise
-            return str(definition["registry"])
-        except errors.ConflictError as error:
-            raise ImageBuildError(str(error), error.status) from None
-    raise errors.InternalError("the server did not accept the files of the build")
+    try:
+        with await io.open(backend._open_build, definition, namespace) as stream:
+            return await _follow(io, stream, progress or _log, deadline)
+    except (errors.UnsupportedError, errors.ForbiddenError):
+        # A plain reference needs no build, so it works on any Kubernetes.
+        if definition["steps"] or definition.get("pullSecrets") or "rootfs" in definition:
+            raise
+        return str(definition["registry"])
+    except errors.ConflictError as error:
+        raise ImageBuildError(str(error), error.status) from None
 
 
 async def reference_of(backend: Backend, io: IO, image: Reference | Image,

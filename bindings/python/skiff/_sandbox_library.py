@@ -1,15 +1,13 @@
 """The sandbox functions of the C interface: their declarations, errors and handles."""
 from __future__ import annotations
 
-import _thread
 import ctypes
 import errno
 import functools
 import json
 import math
 import weakref
-from collections.abc import Callable
-from typing import Any, Protocol
+from typing import Any
 
 from . import errors
 from ._backend import Object
@@ -26,14 +24,11 @@ class CommandEvent(ctypes.Structure):
 
 _V, _S, _I, _L = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int, ctypes.c_int64
 _Z, _H, _PV = ctypes.c_size_t, ctypes.c_uint16, ctypes.POINTER(ctypes.c_void_p)
-_OPEN_SESSION = ctypes.CFUNCTYPE(_I, _V, ctypes.POINTER(_I), _PV)
-_GET_POD = ctypes.CFUNCTYPE(_I, _V, _PV, _PV)
 # Each returns a code, and takes an error after these arguments.
 _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_manifest": (_S, _S, _I, _PV),
     "sandbox_check": (_S,),
     "sandbox_find": (_V, _S, _S, _L, _PV),
-    "sandbox_from_link": (_S, _V, _PV),
     "sandbox_start": (_V, ctypes.POINTER(_S), _S, _PV),
     "sandbox_commands": (_V, _PV),
     "sandbox_attach": (_V, _L, _PV),
@@ -58,8 +53,6 @@ for _name, (_result, *_arguments) in {
         "command_id": (_L, _V), "command_fd": (_I, _V)}.items():
     _function = getattr(lib, f"skiff_{_name}")
     _function.restype, _function.argtypes = _result, _arguments
-
-_strdup = ctypes.CFUNCTYPE(_V, _S)(("strdup", ctypes.CDLL(None)))
 
 
 @functools.cache
@@ -116,33 +109,6 @@ def free_handle(handle: Handle, free: Any) -> None:
     handle.close(lambda pointer: free(ctypes.byref(pointer)))
 
 
-class Link(Protocol):
-    """The callbacks of skiff_sandbox_link."""
-
-    def open_session(self) -> int: ...
-    def get_pod(self) -> Object: ...
-
-
-class _LinkStruct(ctypes.Structure):
-    _fields_ = (("size", _Z), ("context", _V), ("open_session", _OPEN_SESSION),
-                ("get_pod", _GET_POD))
-
-
-def _callback(produce: Callable[[], int]) -> Callable[..., int]:
-    def run(_: Any, out: Any, error: Any) -> int:
-        try:
-            out[0] = produce()
-        except BaseException as raised:  # noqa: BLE001 - no exception may pass through C.
-            if isinstance(raised, KeyboardInterrupt):
-                _thread.interrupt_main()
-            code = (raised if isinstance(raised, errors.SkiffError) else errors.InternalError).code
-            error[0] = lib.skiff_error_new(code, str(raised).encode(errors="replace"))
-            return code
-        return 0
-
-    return run
-
-
 class SandboxHandle:
     """A skiff_sandbox, which is freed with this object. `keep` lives as long."""
 
@@ -150,16 +116,6 @@ class SandboxHandle:
         self._keep = keep
         self._handle = Handle(pointer, lambda: ValueError("the sandbox's handle is closed"))
         weakref.finalize(self, free_handle, self._handle, lib.skiff_sandbox_free).atexit = False
-
-    @classmethod
-    def over(cls, link: Link, pod: Object) -> SandboxHandle:
-        get_pod = _callback(lambda: _strdup(json.dumps(link.get_pod()).encode()))
-        struct = _LinkStruct(ctypes.sizeof(_LinkStruct), None,
-                             _OPEN_SESSION(_callback(link.open_session)), _GET_POD(get_pod))
-        out = ctypes.c_void_p()
-        call(lib.skiff_sandbox_from_link, json.dumps(pod).encode(), ctypes.byref(struct),
-             ctypes.byref(out))
-        return cls(out, struct)
 
     def call(self, function: Any, *arguments: Any) -> None:
         with self._handle as pointer:

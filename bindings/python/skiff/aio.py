@@ -31,7 +31,7 @@ from .images import Image, ImageInfo
 from .limitations import HostLimitation
 from .members import Member
 from .queues import AsyncQueue as Queue
-from .results import ExecResult, JobOutput, JobResult, MapResult
+from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .server_options import Audit, Datastore
 from .streams import Event
 
@@ -171,6 +171,11 @@ class Client(_Opened):
     @property
     def _operations(self) -> Operations:
         return Operations(self.sync, self._io)
+
+    async def request(self, method: str, path: str, body: Any = None, *,
+                      content_type: str | None = None, timeout: float | None = 70) -> Response:
+        return await self._io.call(functools.partial(self.sync.request, method, path, body,
+                                                     content_type=content_type, timeout=timeout))
 
     async def apply(self, manifest: Manifests,
                     namespace: str = "") -> builtins.list[dict[str, str]]:

@@ -175,8 +175,8 @@ class OpeningSandbox:
 
     async def __aenter__(self) -> Sandbox:
         if self._sandbox is None:
-            # This does not wait, since the pod is known to run.
-            self._sandbox = Sandbox(self._client._open_sandbox(await self._await_pod()), self._io)
+            opened = await self._io.call(self._client._open_sandbox, await self._await_pod())
+            self._sandbox = Sandbox(opened, self._io)
         return self._sandbox
 
     async def __aexit__(self, *_: object) -> None:

@@ -18,7 +18,7 @@ from ._run import Content
 from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from .images import Image
 from .queues import Queue
-from .results import ExecResult, JobOutput, JobResult, MapResult
+from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox import Sandbox
 
 if TYPE_CHECKING:
@@ -113,6 +113,13 @@ class Client(Backend):
 
     def _is_skiff(self) -> bool:
         return True
+
+    def request(self, method: str, path: str, body: Any = None, *, content_type: str | None = None,
+                timeout: float | None = 70) -> Response:
+        """Sends one request to the Kubernetes API, for whatever has no method. `path` includes the
+        encoded query. A body that is neither bytes nor a str is sent as JSON, for PATCH as a merge
+        patch. Every response is returned, whatever its status."""
+        raise errors.UnsupportedError("this client takes no general requests")
 
     def apply(self, manifest: Manifests, namespace: str = "") -> builtins.list[dict[str, str]]:
         """As `kubectl apply`. Takes YAML or JSON text, dicts, model objects of the `kubernetes`
@@ -293,8 +300,7 @@ def connect(kubeconfig: str | os.PathLike[str] | None = None,
     """Connects to a running cluster, Skiff or any other Kubernetes.
 
     `kubeconfig` is a path or the text of a kubeconfig. The default is $KUBECONFIG, then
-    ~/.kube/config with ~/.kube/skiff, then the service account of the pod that this runs in.
-    Needs the `kubernetes` package."""
-    from .connection import Connection  # HTTP and TLS would slow down `import skiff`.
+    ~/.kube/config with ~/.kube/skiff, then the service account of the pod that this runs in."""
+    from .connection import Connection  # It imports this module.
 
     return Connection(kubeconfig, context)

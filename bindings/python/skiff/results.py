@@ -1,6 +1,7 @@
 """The results of Jobs and commands."""
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -79,3 +80,14 @@ class ExecResult:
     exit_code: int
     stdout: bytes
     stderr: bytes
+
+
+@dataclass(frozen=True)
+class Response:
+    """The result of Client.request."""
+
+    status: int  # The HTTP status code.
+    body: bytes
+
+    def json(self) -> Any:
+        return json.loads(self.body)
