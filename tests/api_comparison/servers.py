@@ -29,6 +29,7 @@ class Client:
     """An administrator's connection to one server."""
 
     def __init__(self, port, certificate):
+        self.certificate = certificate
         self.connection = http.client.HTTPSConnection(
             "127.0.0.1", port, timeout=120, context=ssl.create_default_context(cafile=certificate))
 
