@@ -107,7 +107,7 @@ class Image:
         return Image(json.dumps(definition))
 
 
-@dataclasses.dataclass(frozen=True)
+@dataclass(frozen=True)
 class ImageInfo:
     """An image that the nodes have. references is empty if its tags have moved to another image.
     size_bytes is the unpacked size.  pulled: all its names came from a registry."""
