@@ -71,7 +71,8 @@ absl::Status RemoteCluster::WithParts(absl::FunctionRef<absl::Status(const OpenP
 absl::StatusOr<ApiResponse> RemoteCluster::Request(const ApiRequest& request) {
   return Enter([&](RemoteSession& session) -> absl::StatusOr<ApiResponse> {
     SKIFF_ASSIGN_OR_RETURN(const ApiCall call, CallOfRequest(request));
-    return ResponseOfCall(session.connection->Send(call));
+    SKIFF_ASSIGN_OR_RETURN(http::ClientResponse response, session.connection->Send(call));
+    return ApiResponse{response.status, response.Header("Content-Type"), std::move(response.body)};
   });
 }
 

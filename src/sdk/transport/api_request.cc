@@ -1,13 +1,9 @@
 #include "sdk/transport/api_request.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "base/status.h"
 
 namespace skiff::sdk {
 
@@ -35,11 +31,6 @@ absl::StatusOr<ApiCall> CallOfRequest(const ApiRequest& request) {
   }
   call.timeout = request.timeout;
   return call;
-}
-
-absl::StatusOr<ApiResponse> ResponseOfCall(absl::StatusOr<http::ClientResponse> response) {
-  SKIFF_RETURN_IF_ERROR(response.status());
-  return ApiResponse{response->status, response->Header("Content-Type"), std::move(response->body)};
 }
 
 }  // namespace skiff::sdk

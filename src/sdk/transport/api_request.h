@@ -1,4 +1,4 @@
-// Converts the argument and the result of Cluster::Request, for every transport.
+// Checks the argument of Cluster::Request, for every transport.
 //
 // Threads: any; pure.
 #pragma once
@@ -10,7 +10,5 @@ namespace skiff::sdk {
 
 // kInvalidArgument: the method or the path.
 absl::StatusOr<ApiCall> CallOfRequest(const ApiRequest& request);
-
-absl::StatusOr<ApiResponse> ResponseOfCall(absl::StatusOr<http::ClientResponse> response);
 
 }  // namespace skiff::sdk

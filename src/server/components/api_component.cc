@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/thread.h"
 #include "client/remote/worker_protocol.h"
 #include "http/bind.h"
 #include "server/control_plane/server_leases.h"
@@ -27,7 +28,8 @@ absl::Status ApiComponent::Start() {
   }
   SKIFF_RETURN_IF_ERROR(bound.status());
   url_ = absl::StrCat(tls ? "https://" : "http://", bound->address);
-  SKIFF_RETURN_IF_ERROR(MakeThreads(tls));
+  SKIFF_ASSIGN_OR_RETURN(auto front_proxy, ShareFrontProxy());
+  MakeThreads(tls, std::move(front_proxy));
   if (tls && plane_.single() != nullptr) AcceptWorkers(where, bound->address);
   SKIFF_RETURN_IF_ERROR(threads_->ListenOn(std::move(bound->socket)));
   SKIFF_RETURN_IF_ERROR(ListenForPods());
@@ -50,6 +52,17 @@ absl::Status ApiComponent::Stop(const StopRequest& /*request*/) {
 void ApiComponent::Release() {
   if (threads_ != nullptr) threads_->Stop();
   worker_routes_.reset();
+}
+
+absl::StatusOr<ApiResponse> ApiComponent::Request(const ApiRequest& request,
+                                                  const client::User* user) {
+  if (const MutexLock lock(&late_start_); threads_ == nullptr) {
+    SKIFF_RETURN_IF_ERROR(CheckEventLoopCanStart());
+    SKIFF_RETURN_IF_ERROR(MakeAccess());
+    MakeThreads(std::nullopt, nullptr);
+    ServeMembers("localhost");
+  }
+  return threads_->Request(request, user, &closing_);
 }
 
 std::string ApiComponent::AdminKubeconfig(bool rotated) const {
@@ -99,18 +112,22 @@ absl::Status ApiComponent::MakeAccess() {
   return absl::OkStatus();
 }
 
-absl::Status ApiComponent::MakeThreads(const std::optional<TlsContext>& tls) {
+absl::StatusOr<std::shared_ptr<const apiserver::FrontProxy>> ApiComponent::ShareFrontProxy() {
   SKIFF_ASSIGN_OR_RETURN(apiserver::FrontProxy made,
                          MakeFrontProxy(base_.credentials.authority(), SystemClock().Now()));
   made.client_authority_pem = base_.credentials.client_ca()->current()->authority.certificate_pem;
-  const auto front_proxy = std::make_shared<const apiserver::FrontProxy>(std::move(made));
+  auto front_proxy = std::make_shared<const apiserver::FrontProxy>(std::move(made));
   plane_.collector()->SetFrontProxy(front_proxy);
-  threads_ =
-      std::make_unique<ApiThreads>(tls, access_, front_proxy, nodes_.all(), &base_.context.metrics);
+  return front_proxy;
+}
+
+void ApiComponent::MakeThreads(const std::optional<TlsContext>& tls,
+                               std::shared_ptr<const apiserver::FrontProxy> front_proxy) {
+  threads_ = std::make_unique<ApiThreads>(tls, access_, std::move(front_proxy), nodes_.all(),
+                                          &base_.context.metrics);
   image_routes_ = std::make_unique<images::ImageRoutes>(images_.service(), plane_.host_client());
   threads_->SetExtraRoutes(image_routes_.get());
   threads_->SetTestHooks(additions_().test_hooks);
-  return absl::OkStatus();
 }
 
 // `bound` is the "HOST:PORT" that http::Bind has returned for `where`.

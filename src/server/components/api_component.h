@@ -49,15 +49,16 @@ class ApiComponent final : public Component {
   // Returns the administrator's kubeconfig. `rotated` takes a lock, to follow the client CA.
   std::string AdminKubeconfig(bool rotated) const;
 
-  // Sends a request over a socket pair, as the administrator or else as `user`. Without a listener,
+  // Serves a request, as the administrator or else as `user`. Without a listener,
   // the first call starts the server's threads. Not during or after Stop.
   absl::StatusOr<ApiResponse> Request(const ApiRequest& request, const client::User* user);
 
  private:
   absl::StatusOr<std::optional<TlsContext>> MakeTls(const ListenAddress& where);
-  absl::Status ServeWithoutListener();
   absl::Status MakeAccess();
-  absl::Status MakeThreads(const std::optional<TlsContext>& tls);
+  absl::StatusOr<std::shared_ptr<const apiserver::FrontProxy>> ShareFrontProxy();
+  void MakeThreads(const std::optional<TlsContext>& tls,
+                   std::shared_ptr<const apiserver::FrontProxy> front_proxy);
   void AcceptWorkers(const ListenAddress& where, const std::string& bound);
   absl::Status ListenForPods();
   void ServeMembers(const std::string& address);

@@ -82,12 +82,7 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
               exchange->request().path.starts_with(client::kWorkerRoutes)) {
             return ServeWorkerRoute(exchange, thread.loop.get());
           }
-          const auto serve = [&thread](std::shared_ptr<apiserver::http::Exchange> ready) {
-            if (thread.handlers.empty()) {
-              return apiserver::http::SendError(*ready, UnreachableMembers());
-            }
-            thread.handlers.begin()->second->Handle(std::move(ready));
-          };
+          const auto serve = std::bind_front(Handle, std::ref(thread));
           if (rotation_ == nullptr || rotation_->HasLease() ||
               !UsesCertificateAndQuorum(*exchange)) {
             return serve(std::move(exchange));
@@ -103,6 +98,18 @@ ApiThreads::ApiThreads(const std::optional<TlsContext>& tls,
 ApiThreads::~ApiThreads() {
   Close();
   Stop();
+}
+
+void ApiThreads::Handle(Thread& thread, std::shared_ptr<http::Exchange> exchange) {
+  if (thread.handlers.empty()) return apiserver::http::SendError(*exchange, UnreachableMembers());
+  thread.handlers.begin()->second->Handle(std::move(exchange));
+}
+
+absl::StatusOr<ApiResponse> ApiThreads::Request(const ApiRequest& request, const client::User* user,
+                                                http::Cancellation* closing) {
+  Thread& thread = threads_.back();
+  return ServeLocalRequest(request, user, thread.loop.get(),
+                           std::bind_front(Handle, std::ref(thread)), closing);
 }
 
 void ApiThreads::ServeWorkerRoute(const std::shared_ptr<http::Exchange>& exchange, Executor* loop) {
@@ -161,7 +168,7 @@ void ApiThreads::Serve(int member, const std::string& address, apiserver::Server
   for (Notification& one : done) one.WaitForNotification();
   RunOnLoop(threads_.front().loop.get(), [&] {
     aggregators_.erase(member);
-    if (server == nullptr) return;
+    if (server == nullptr || front_proxy_ == nullptr) return;
     aggregators_[member] = std::make_unique<apiserver::Aggregator>(
         server, threads_.front().loop.get(), std::make_unique<HttpsClient>(), front_proxy_,
         std::move(leads));

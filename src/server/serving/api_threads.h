@@ -23,6 +23,7 @@
 #include "base/unique_fd.h"
 #include "base/uv_executor.h"
 #include "http/http_server.h"
+#include "server/serving/local_request.h"
 
 namespace skiff::server {
 
@@ -32,7 +33,8 @@ class WorkerRoutes;
 
 class ApiThreads {
  public:
-  // Everything outlives it. Without `tls` it speaks in the clear.
+  // Everything outlives it. Without `tls` it speaks in the clear. Without `front_proxy` it serves
+  // no aggregated APIs.
   ApiThreads(const std::optional<TlsContext>& tls,
              std::shared_ptr<const apiserver::http::Access> access,
              std::shared_ptr<const apiserver::FrontProxy> front_proxy, client::NodeDirectory* nodes,
@@ -56,8 +58,9 @@ class ApiThreads {
   // Takes connections of this socket as well, which is bound.
   absl::Status ListenOn(UniqueFd bound) { return listener_->ListenOn(std::move(bound)); }
 
-  // Serves a connection that did not come from a listener. Does not block.
-  void Take(UniqueFd connection);
+  // As ServeLocalRequest.
+  absl::StatusOr<ApiResponse> Request(const ApiRequest& request, const client::User* user,
+                                      http::Cancellation* closing);
 
   // From now on requests may be answered by this member, whose address discovery gives. Null: it
   // can be reached no more. `leads`: whether it leads the others; any thread. Its store is closed
@@ -78,6 +81,8 @@ class ApiThreads {
     std::unique_ptr<apiserver::http::HttpServer> http;
   };
 
+  static void Handle(Thread& thread, std::shared_ptr<http::Exchange> exchange);
+  void Take(UniqueFd connection);
   void ServeWorkerRoute(const std::shared_ptr<http::Exchange>& exchange, Executor* loop);
 
   const std::shared_ptr<const apiserver::http::Access> access_;
