@@ -1,19 +1,19 @@
 // A cluster's API over HTTP, as the command line speaks it. Requests share one connection.
+// sdk::ApiConnection sends them; this class adds --request-timeout and prints warnings.
 //
 // Threads: one at a time.
 #pragma once
 
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "api/json_value.h"
 #include "client/remote/kubeconfig.h"
-#include "http/client.h"
-#include "http/websocket_client.h"
+#include "sdk/transport/api_connection.h"
 
 namespace skiff::cli {
 
@@ -24,18 +24,15 @@ class ApiClient {
                                               absl::Duration timeout = absl::InfiniteDuration());
 
   // The socket of the member over that data directory.
-  static ApiClient OfMember(const std::string& data_dir);
+  static absl::StatusOr<ApiClient> OfMember(const std::string& data_dir);
 
-  struct Reply {
-    int status = 0;
-    std::string body;
-  };
-  // `path` begins with a slash. A status of 300 and above is an error with the server's message.
+  // Returns the body. `path` begins with a slash.
+  // A status of 300 and above is an error with the server's message.
   // The server's warnings go to standard error, each once.
-  absl::StatusOr<Reply> Call(const std::string& method, const std::string& path,
-                             const std::string& body = "",
-                             const std::string& content_type = "application/json",
-                             const std::string& accept = "application/json");
+  absl::StatusOr<std::string> Call(const std::string& method, const std::string& path,
+                                   const std::string& body = "",
+                                   const std::string& content_type = "application/json",
+                                   const std::string& accept = "application/json");
   // A GET whose response is a JSON object.
   absl::StatusOr<api::JsonValue> GetJson(const std::string& path,
                                          const std::string& accept = "application/json");
@@ -48,15 +45,16 @@ class ApiClient {
                                                                        const std::string& protocol);
 
  private:
-  ApiClient(std::string server, http::ClientOptions options);
-  absl::StatusOr<Reply> Send(http::ClientRequest request, http::BodyStream stream);
+  ApiClient(std::unique_ptr<sdk::ApiConnection> connection, std::string socket,
+            absl::Duration timeout)
+      : connection_(std::move(connection)), socket_(std::move(socket)), timeout_(timeout) {}
+  static absl::StatusOr<ApiClient> Open(const client::RestConfig& config, const std::string& socket,
+                                        absl::Duration timeout);
+  absl::StatusOr<std::string> Send(const sdk::ApiCall& call, const http::BodyStream& stream);
 
-  std::string server_;
+  std::unique_ptr<sdk::ApiConnection> connection_;
   std::string socket_;  // In the file system, instead of the server's address.
-  http::ClientOptions options_;
-  std::unique_ptr<http::Client> http_;
-  http::ClientRequest common_;  // The base URL, credentials and timeout of every request.
-  std::set<std::string> warnings_;
+  absl::Duration timeout_;
 };
 
 // For a URL's path or query (RFC 3986).

@@ -38,11 +38,11 @@ absl::StatusOr<std::string> ApplyObject(ApiClient& client, const Target& target,
   const JsonValue patch = sdk::ThreeWayPatch(
       sdk::LastAppliedOf(*live), sdk::WithLastApplied(object), *live, target.type.schema);
   SKIFF_ASSIGN_OR_RETURN(
-      const ApiClient::Reply reply,
+      const std::string reply,
       client.Call("PATCH", target.Path() + kApplyQuery, patch.ToString(),
                   target.type.schema == nullptr ? "application/merge-patch+json"
                                                 : "application/strategic-merge-patch+json"));
-  SKIFF_ASSIGN_OR_RETURN(const JsonValue now, JsonValue::Parse(reply.body));
+  SKIFF_ASSIGN_OR_RETURN(const JsonValue now, JsonValue::Parse(reply));
   const bool same = MemberOf(now, "metadata").TextOf("resourceVersion") ==
                     MemberOf(*live, "metadata").TextOf("resourceVersion");
   return same ? "unchanged" : "configured";

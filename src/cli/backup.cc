@@ -49,7 +49,8 @@ absl::StatusOr<OpenedBackups> OpenBackups(const BackupFlags& flags) {
     std::string path = flags.config;
     if (path.empty()) {
       const auto dir = FindRunningDataDir(flags.restore.data_dir);
-      const auto answer = dir.ok() ? ApiClient::OfMember(*dir).GetJson("/backups") : dir.status();
+      auto member = dir.ok() ? ApiClient::OfMember(*dir) : dir.status();
+      const auto answer = member.ok() ? member->GetJson("/backups") : member.status();
       SKIFF_RETURN_IF_ERROR(Annotate(answer.status(), "give --backup-config or --from"));
       path = answer->TextOf("config");
       last_backup = answer->TextOf("lastBackup");
@@ -88,8 +89,9 @@ std::string BackupSize(const operations::BackupManifest& manifest) {
 
 absl::Status BackupCreate(const BackupFlags& flags) {
   SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindRunningDataDir(flags.restore.data_dir));
-  SKIFF_ASSIGN_OR_RETURN(const auto reply, ApiClient::OfMember(dir).Call("POST", "/backups", "{}"));
-  SKIFF_ASSIGN_OR_RETURN(const auto made, operations::BackupManifest::Decode(reply.body));
+  SKIFF_ASSIGN_OR_RETURN(ApiClient member, ApiClient::OfMember(dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::string reply, member.Call("POST", "/backups", "{}"));
+  SKIFF_ASSIGN_OR_RETURN(const auto made, operations::BackupManifest::Decode(reply));
   PrintBackupWarnings(made.warnings);
   if (!made.errors.empty()) {
     return absl::DataLossError(

@@ -5,6 +5,7 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/api_client.h"
 #include "cli/running_cluster.h"
 #include "operations/backups/claim_lookup.h"
@@ -35,12 +36,8 @@ absl::StatusOr<operations::BackupVolume> FindClaimTarget(const operations::Backu
     if (!request.name_space.empty()) path += "namespaces/" + Escape(request.name_space) + "/";
     path += request.resource;
     if (!request.name.empty()) path += "/" + Escape(request.name);
-    SKIFF_ASSIGN_OR_RETURN(
-        ApiClient::Reply reply,
-        request.merge_patch.empty()
-            ? client.Call("GET", path)
-            : client.Call("PATCH", path, request.merge_patch, "application/merge-patch+json"));
-    return std::move(reply.body);
+    if (request.merge_patch.empty()) return client.Call("GET", path);
+    return client.Call("PATCH", path, request.merge_patch, "application/merge-patch+json");
   };
   return operations::FindClaimVolume(source, data_dir, call);
 }

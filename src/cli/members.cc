@@ -25,9 +25,9 @@ std::string Quoted(const std::string& text) { return api::JsonString(text); }
 
 absl::StatusOr<JsonValue> Ask(const std::string& data_dir, const std::string& method,
                               const std::string& path, const std::string& body = "") {
-  ApiClient client = ApiClient::OfMember(data_dir);
-  SKIFF_ASSIGN_OR_RETURN(const ApiClient::Reply reply, client.Call(method, path, body));
-  return JsonValue::Parse(reply.body);
+  SKIFF_ASSIGN_OR_RETURN(ApiClient client, ApiClient::OfMember(data_dir));
+  SKIFF_ASSIGN_OR_RETURN(const std::string reply, client.Call(method, path, body));
+  return JsonValue::Parse(reply);
 }
 
 bool Is(const JsonValue& object, const char* name) {

@@ -101,8 +101,8 @@ class RunFollower {
  private:
   // Fails if the pod has ended without a result of its container.
   absl::Status Refresh() {
-    SKIFF_ASSIGN_OR_RETURN(const ApiClient::Reply reply, client_->Call("GET", path_));
-    SKIFF_RETURN_IF_ERROR(api::DecodeJson(reply.body, &pod_));
+    SKIFF_ASSIGN_OR_RETURN(const std::string reply, client_->Call("GET", path_));
+    SKIFF_RETURN_IF_ERROR(api::DecodeJson(reply, &pod_));
     for (const corev1::ContainerStatus& one : pod_.status().container_statuses()) {
       if (one.name() == options_.name) status_ = one;
     }
@@ -236,8 +236,7 @@ absl::StatusOr<int> RunPod(const Common& common, const RunPodOptions& options) {
   const std::string pods =
       absl::StrCat("/api/v1/namespaces/", Escape(session.name_space()), "/pods");
   const std::string path = absl::StrCat(pods, "/", Escape(options.name));
-  SKIFF_ASSIGN_OR_RETURN(const ApiClient::Reply created,
-                         session.client().Call("POST", pods, manifest));
+  SKIFF_ASSIGN_OR_RETURN(const std::string created, session.client().Call("POST", pods, manifest));
   if (!attaches) {
     if (!options.quiet) std::cout << "pod/" << options.name << " created\n";
     return 0;
@@ -250,7 +249,7 @@ absl::StatusOr<int> RunPod(const Common& common, const RunPodOptions& options) {
     SKIFF_ASSIGN_OR_RETURN(Session own, Session::Open(common));  // The parent keeps its connection.
     return RunFollower(common, wanted, &own.client(), path).Follow(patience);
   });
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue pod, api::JsonValue::Parse(created.body));
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue pod, api::JsonValue::Parse(created));
   const std::string same_pod =
       absl::StrCat(R"({"preconditions":{"uid":)",
                    api::JsonString(MemberOf(pod, "metadata").TextOf("uid")), "}}");

@@ -148,6 +148,7 @@ std::optional<RunningCluster> RunningClusterIn(const std::string& data_dir) {
 }
 
 absl::StatusOr<client::RestConfig> FindCluster(client::KubeconfigOptions options) {
+  options.show_plugin_stderr = true;  // A plugin may print where to sign in.
   // With --server, the credentials of the running cluster would go to another server.
   if (!options.path.empty() || !Variable("KUBECONFIG").empty() || !options.server.empty()) {
     return client::LoadKubeconfig(options);

@@ -50,7 +50,7 @@ absl::StatusOr<JsonValue> CallTestApi(const ControlArguments& args, const std::s
         "or `skiff dev --test-api`");
   }
   SKIFF_RETURN_IF_ERROR(reply.status());
-  return JsonValue::Parse(reply->body);
+  return JsonValue::Parse(*reply);
 }
 
 absl::StatusOr<JsonValue> PostDuration(const ControlArguments& args, const std::string& path,

@@ -108,6 +108,11 @@ ApiRelay::ApiRelay(client::RestConfig config, http::ClientOptions options, Execu
 
 absl::StatusOr<std::unique_ptr<ApiRelay>> ApiRelay::Create(client::RestConfig config,
                                                            Executor* loop) {
+  if (config.exec || config.auth_provider || !config.username.empty()) {
+    return absl::UnimplementedError(
+        "the dashboard cannot use a kubeconfig user's exec plugin, auth-provider or password: "
+        "choose a user with a token or a client certificate");
+  }
   SKIFF_ASSIGN_OR_RETURN(const http::UrlOrigin origin, http::OriginOf(config.server));
   const bool https = origin.scheme == "https";
   const bool loopback = http::IsLoopbackHost(origin.host);

@@ -1,5 +1,6 @@
 """Which cluster a command reaches, how it connects, and what `skiff dev` does to a kubeconfig."""
 
+import base64
 import json
 import os
 import socket
@@ -124,6 +125,40 @@ class Connection(HomeTest):
         self.home.ok("get", "ns", "--tls-server-name=a.test", "--insecure-skip-tls-verify")
         self.assertIn('User "nobody" cannot', self.home.error("get", "ns", "--as", "nobody"))
         self.home.ok("get", "--as", "nobody", "--as-group", "system:masters", "ns")
+
+    def plugin_kubeconfig(self, server, statuses, **cluster):
+        """Writes the file `plugged`, whose plugin prints the next of `statuses` at each run."""
+        version = "client.authentication.k8s.io/v1"
+        self.home.write("credentials", "".join(
+            json.dumps({"apiVersion": version, "kind": "ExecCredential", "status": status}) + "\n"
+            for status in statuses))
+        script = ("echo signing in >&2; test -s credentials || exit 3; "
+                  "head -n 1 credentials; sed -i 1d credentials")
+        self.home.write("plugged", json.dumps(kubeconfig(server, {"exec": {
+            "apiVersion": version, "command": "sh", "args": ["-c", script],
+            "interactiveMode": "Never"}}, **cluster)))
+        return "--kubeconfig", "plugged"
+
+    def test_an_exec_plugin_signs_in(self):
+        url = self.home.dev().url
+        admin = yaml.safe_load((self.home.path / ".kube/skiff").read_text())
+        user, cluster = admin["users"][0]["user"], admin["clusters"][0]["cluster"]
+        identity = {f"client{part.title()}Data":
+                    base64.b64decode(user[f"client-{part}-data"]).decode()
+                    for part in ("certificate", "key")}
+        trust = {"certificate-authority-data": cluster["certificate-authority-data"]}
+        via = self.plugin_kubeconfig(url, [identity, {"token": "expired"}, identity], **trust)
+        # One run serves all requests of a command.
+        result = self.home.run("apply", "-f", "-", *via, given=config_map("a") + config_map("b"))
+        self.assertEqual((result.returncode, result.stdout, result.stderr),
+                         (0, "configmap/a created\nconfigmap/b created\n", "signing in\n"))
+        # The plugin runs again after the server has rejected its token.
+        result = self.home.run("get", "cm", "a", "-o", "name", *via)
+        self.assertEqual((result.returncode, result.stdout, result.stderr),
+                         (0, "configmap/a\n", "signing in\n" * 2))
+        self.assertRegex(self.home.error("get", "cm", *via), r"error: .*plugin.* 3")
+        via = self.plugin_kubeconfig(url, [identity], **trust)
+        self.assertIn("the dashboard cannot use", self.home.error("dashboard", *via))
 
     def test_proxies(self):
         other = self.other_cluster()

@@ -280,7 +280,7 @@ absl::Status DeployedProject::PrintNewLogs(const std::set<std::string>& services
     const std::string restarts = RestartsOf(pod);
     // The reply begins with lines that were printed, unless they are no longer in the log.
     bool expects_known_line = position.lines > 0 && position.restarts == restarts;
-    for (const absl::string_view line : absl::StrSplit(reply->body, '\n', absl::SkipEmpty())) {
+    for (const absl::string_view line : absl::StrSplit(*reply, '\n', absl::SkipEmpty())) {
       const std::pair<std::string, std::string> parts =
           absl::StrSplit(line, absl::MaxSplits(' ', 1));
       absl::Time time;
