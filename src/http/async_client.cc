@@ -17,8 +17,10 @@ namespace skiff::http {
 
 class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
  public:
-  Engine(ClientOptions options, int max_connections_per_host)
-      : options_(std::move(options)), max_connections_per_host_(max_connections_per_host) {}
+  Engine(ClientOptions options, int max_connections_per_host, int max_kept_connections)
+      : options_(std::move(options)),
+        max_connections_per_host_(max_connections_per_host),
+        max_kept_connections_(max_kept_connections) {}
   ~Engine() {
     if (multi_ != nullptr) curl_multi_cleanup(multi_);
   }
@@ -99,6 +101,9 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
     if (status.ok()) {
       multi_ = NewMulti();
       curl_multi_setopt(multi_, CURLMOPT_MAX_HOST_CONNECTIONS, long{max_connections_per_host_});
+      if (max_kept_connections_ > 0) {
+        curl_multi_setopt(multi_, CURLMOPT_MAXCONNECTS, long{max_kept_connections_});
+      }
       Executor::Task run = [this] { Run(); };
       auto started = TaskThread::Start(&run);
       status = started.status();
@@ -214,6 +219,7 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
 
   const ClientOptions options_;
   const int max_connections_per_host_;
+  const int max_kept_connections_;
   CURLM* multi_ = nullptr;          // Created once, before the thread.
   std::map<CURL*, Active> active_;  // On the thread.
 
@@ -226,8 +232,10 @@ class AsyncClient::Engine : public std::enable_shared_from_this<Engine> {
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-AsyncClient::AsyncClient(ClientOptions options, int max_connections_per_host)
-    : engine_(std::make_shared<Engine>(std::move(options), max_connections_per_host)) {}
+AsyncClient::AsyncClient(ClientOptions options, int max_connections_per_host,
+                         int max_kept_connections)
+    : engine_(std::make_shared<Engine>(std::move(options), max_connections_per_host,
+                                       max_kept_connections)) {}
 
 AsyncClient::~AsyncClient() { Stop(); }
 

@@ -34,8 +34,10 @@ class AsyncClient {
  public:
   using RequestId = uint64_t;  // Never 0.
 
-  // Requests beyond `max_connections_per_host` wait for a connection. 0: no limit.
-  explicit AsyncClient(ClientOptions options = {}, int max_connections_per_host = 0);
+  // Requests beyond `max_connections_per_host` wait for a connection. 0: no limit. A connection
+  // is kept for later requests while there are at most `max_kept_connections`. 0: libcurl decides.
+  explicit AsyncClient(ClientOptions options = {}, int max_connections_per_host = 0,
+                       int max_kept_connections = 0);
   // Stops.
   ~AsyncClient();
 

@@ -19,7 +19,7 @@ def main():
         file.write(kubeconfig_for(f"https://127.0.0.1:{client.connection.port}", {"token": "admin"},
                                   {"certificate-authority": str(client.certificate)}))
         file.flush()
-        suite = pathlib.Path(SKIFF).parent / "tests/cluster_test"
+        suite = pathlib.Path(SKIFF).parent / "cluster_test"
         return subprocess.call([suite, "-#", "[#sdk_suite_test]~[nodes]"],
                                env={**os.environ, "SKIFF_TEST_KUBECONFIG": file.name})
 

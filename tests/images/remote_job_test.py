@@ -9,7 +9,7 @@ import rootfs
 import skiff
 from support import PATIENCE, SKIFF, lan
 
-PROGRAM = pathlib.Path(SKIFF).parent / "tests/remote_job"
+PROGRAM = pathlib.Path(SKIFF).parent / "remote_job"
 
 
 class RemoteJob(unittest.TestCase):

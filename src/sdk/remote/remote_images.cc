@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "api/types.h"
 #include "base/callback.h"
 #include "base/status.h"
 #include "base/unique_fd.h"

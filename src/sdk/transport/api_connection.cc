@@ -12,6 +12,7 @@
 #include "base/callback.h"
 #include "base/percent_encode.h"
 #include "base/status.h"
+#include "loops/await.h"
 
 namespace skiff::sdk {
 namespace {
@@ -19,6 +20,7 @@ namespace {
 constexpr absl::Duration kApiConnectTimeout = absl::Seconds(10);
 constexpr absl::Duration kThrottledPause = absl::Seconds(1);
 constexpr int kMostThrottledAttempts = 10;
+constexpr int kMostKeptConnections = 8;
 constexpr size_t kMostQuotedBodyBytes = 300;
 
 absl::StatusCode CodeOfHttpStatus(int http_status, absl::string_view reason) {
@@ -127,11 +129,15 @@ class ApiConnection::AsyncCall final : public PendingCall,
 
   void Cancel() override {
     cancelled_ = true;
-    connection_->async_.Cancel(id_);
+    client().Cancel(id_);
   }
-  void SetPaused(bool paused) override { connection_->async_.SetPaused(id_, paused); }
+  void SetPaused(bool paused) override { client().SetPaused(id_, paused); }
 
  private:
+  http::AsyncClient& client() const {
+    return call_.follows ? connection_->streams_ : connection_->requests_;
+  }
+
   void Attempt(const absl::StatusOr<client::Credential>& credential) {
     if (cancelled_) return;
     if (!credential.ok()) {
@@ -143,7 +149,7 @@ class ApiConnection::AsyncCall final : public PendingCall,
                        used = *credential](absl::StatusOr<http::ClientResponse> response) {
       self->OnDone(used, std::move(response));
     };
-    id_ = connection_->async_.Start(connection_->RequestOf(call_, *credential), std::move(attempt));
+    id_ = client().Start(connection_->RequestOf(call_, *credential), std::move(attempt));
   }
 
   void OnDone(const client::Credential& used, absl::StatusOr<http::ClientResponse> response) {
@@ -175,8 +181,9 @@ ApiConnection::ApiConnection(const client::RestConfig& config, http::ClientOptio
       http_options_(std::move(http_options)),
       options_(std::move(options)),
       credentials_(config),
-      blocking_(http_options_),
-      async_(http_options_) {
+      requests_(http_options_, 0, kMostKeptConnections),
+      streams_(http_options_, 0, 1),
+      blocking_(http_options_) {
   common_.url = server_;
   common_.connect_timeout = kApiConnectTimeout;
   if (!config.impersonate_user.empty()) {
@@ -269,6 +276,12 @@ void ApiConnection::ReportWarnings(const http::ClientResponse& response) const {
   }
 }
 
+absl::StatusOr<http::ClientResponse> ApiConnection::AwaitRequest(http::ClientRequest request) {
+  return Await<http::ClientResponse>(nullptr, [&](client::Callback<http::ClientResponse> done) {
+    requests_.Start(std::move(request), {.on_done = std::move(done)});
+  });
+}
+
 absl::StatusOr<http::ClientResponse> ApiConnection::Send(const ApiCall& call,
                                                          const http::BodyStream& stream,
                                                          http::Cancellation* cancellation) {
@@ -278,7 +291,9 @@ absl::StatusOr<http::ClientResponse> ApiConnection::Send(const ApiCall& call,
     const auto credential = credentials_.Get(absl::InfiniteDuration(), &own);
     if (closing_.cancelled()) return ConnectionClosedError();
     SKIFF_RETURN_IF_ERROR(credential.status());
-    auto response = blocking_.Do(RequestOf(call, *credential), stream, &own);
+    auto response = stream.on_data == nullptr && cancellation == nullptr
+                        ? AwaitRequest(RequestOf(call, *credential))
+                        : blocking_.Do(RequestOf(call, *credential), stream, &own);
     if (!response.ok()) return TransportError(response.status());
     const std::optional<absl::Duration> delay = RetryDelay(*response, *credential, &attempts);
     if (!delay.has_value()) {
@@ -332,7 +347,8 @@ absl::StatusOr<std::unique_ptr<http::WebSocketClient>> ApiConnection::OpenWebSoc
 void ApiConnection::Close() {
   closing_.Cancel();
   credentials_.Stop();
-  async_.Stop();
+  requests_.Stop();
+  streams_.Stop();
 }
 
 }  // namespace skiff::sdk

@@ -5,7 +5,7 @@
 //   SKIFF_ASSIGN_OR_RETURN(const auto connection, ApiConnection::Open(config));
 //   SKIFF_ASSIGN_OR_RETURN(const api::JsonValue version, connection->GetJson("/version"));
 //
-// Threads: any, also several at once. Only Start and a credential plugin need a thread.
+// Threads: any, also several at once.
 #pragma once
 
 #include <functional>
@@ -35,6 +35,7 @@ struct ApiCall {
   std::string accept = "application/json, */*";
   absl::Duration timeout = kApiRequestTimeout;
   absl::string_view borrowed_body = {};  // As in http::ClientRequest.
+  bool follows = false;                  // The response may go on for ever, as a watch does.
 };
 
 struct ApiConnectionOptions {
@@ -95,6 +96,7 @@ class ApiConnection {
   ApiConnection(const client::RestConfig& config, http::ClientOptions http_options,
                 ApiConnectionOptions options);
   http::ClientRequest RequestOf(const ApiCall& call, const client::Credential& credential) const;
+  absl::StatusOr<http::ClientResponse> AwaitRequest(http::ClientRequest request);
   // Returns the pause before the next attempt, or nothing if `response` is final.
   std::optional<absl::Duration> RetryDelay(const http::ClientResponse& response,
                                            const client::Credential& used, Attempts* attempts);
@@ -107,8 +109,11 @@ class ApiConnection {
   http::ClientRequest common_;  // The base URL and the headers of every request.
   http::Cancellation closing_;
   client::Credentials credentials_;
-  http::Client blocking_;
-  http::AsyncClient async_;
+  // Open watches must not count against the connections that are kept for short requests.
+  http::AsyncClient requests_;
+  http::AsyncClient streams_;
+  http::Client
+      blocking_;  // For a body that the calling thread reads, or a call that it may cancel.
 };
 
 // Returns the error for a response that is not 2xx, with its Status object if it has one. The HTTP

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "api/types.h"
 #include "base/status.h"
 #include "sdk/transport/discovery.h"
 #include "sdk/transport/exec_session.h"
@@ -91,7 +92,8 @@ void HttpsNodes::StreamLogs(const std::string& pod_namespace, const std::string&
   reading->sink = std::move(sink);
   reading->started = std::move(started);
   reading->to_skip = std::max<int64_t>(options.offset_bytes, 0);
-  reply_on->Post([this, reply_on, reading, query = QueryOfLogOptions(options),
+  reply_on->Post([this, reply_on, reading, follows = options.follow,
+                  query = QueryOfLogOptions(options),
                   path = ObjectPath(api::ResourceOf<corev1::Pod>(), pod_namespace, pod_name)] {
     if (!path.ok()) return reading->OnDone(path.status());
     http::AsyncHandlers handlers;
@@ -101,9 +103,10 @@ void HttpsNodes::StreamLogs(const std::string& pod_namespace, const std::string&
     handlers.on_done = [reading](const absl::StatusOr<http::ClientResponse>& response) {
       reading->OnDone(response.status());
     };
-    reading->request = connection_->Start(
-        {.path = absl::StrCat(*path, "/log", query), .timeout = absl::InfiniteDuration()},
-        std::move(handlers));
+    reading->request = connection_->Start({.path = absl::StrCat(*path, "/log", query),
+                                           .timeout = absl::InfiniteDuration(),
+                                           .follows = follows},
+                                          std::move(handlers));
   });
 }
 

@@ -66,8 +66,9 @@ class ResumingWatch : public std::enable_shared_from_this<ResumingWatch> {
       if (const auto self = weak.lock()) self->OnBroken(response.status());
     };
     partial_.clear();
-    request_ = connection_->Start({.path = *path + query, .timeout = absl::InfiniteDuration()},
-                                  std::move(handlers));
+    request_ = connection_->Start(
+        {.path = *path + query, .timeout = absl::InfiniteDuration(), .follows = true},
+        std::move(handlers));
   }
 
   void Disconnect() {
