@@ -1,19 +1,18 @@
-"""One table of cases for both implementations of the Job calls.
+"""One table of cases for the Job calls of src/sdk.
 
-The C and C++ calls are in src/sdk. The Python calls, which serve both an embedded
-Cluster and a Connection, are in bindings/python/skiff/_operations.py. Every case must give the same
-text through each of them.
+Every case must give the same text through the blocking C calls, and through the pollable ones that
+Python uses, on an embedded Cluster and on a Connection.
 """
 import ctypes
 import json
 import re
 import threading
 import unittest
-from unittest import mock
 
 import skiff
 import support
-from simulated import SOON, job
+from client_cases import POOLS
+from simulated import SOON, job, pod
 from skiff._library import lib, take
 
 BRIEFLY = 0.01
@@ -50,8 +49,11 @@ class PythonCalls:
     def cancel(self):
         return self._describe(self.client.job("work", self.namespace).cancel(SOON))
 
-    def logs(self, container=None):
-        return self.client.logs("job/work", container, self.namespace)
+    def logs(self, container=None, target="job/work"):
+        return self.client.logs(target, container, self.namespace)
+
+    def wait(self, kind, name, condition):
+        self.client.wait(kind, name, condition, self.namespace, BRIEFLY)
 
 
 class NativeCalls:
@@ -93,8 +95,15 @@ class NativeCalls:
     def cancel(self):
         return self._wait(lib.skiff_job_cancel, SOON)
 
-    def logs(self, container=None):
-        return self.cluster._read_logs("job/work", container, self.namespace, 0)
+    def logs(self, container=None, target="job/work"):
+        output = ctypes.c_void_p()
+        self._call(lib.skiff_logs, target.encode(), container and container.encode(), 0,
+                   ctypes.byref(output), None)
+        return take(output)
+
+    def wait(self, kind, name, condition):
+        self.cluster._call(lib.skiff_wait, kind.encode(), self.namespace.encode(), name.encode(),
+                           condition.encode(), int(BRIEFLY * 1000))
 
 
 # The steps of a case. Each takes PythonCalls or NativeCalls.
@@ -151,6 +160,21 @@ def created_pods(calls):
     calls.cluster.settle()
     return [event["message"] for event
             in calls.cluster.list("events", calls.namespace, fields="reason=SuccessfulCreate")]
+
+
+def create_pod_with_a_default_container(calls):
+    manifest = pod("two", **{"output.work": "first", "output.chosen": "second"})
+    manifest["metadata"]["annotations"]["kubectl.kubernetes.io/default-container"] = "chosen"
+    manifest["spec"]["containers"].append({"name": "chosen", "image": "x"})
+    calls.cluster.create(manifest, calls.namespace)
+
+
+def create_stale_object(calls):
+    calls.cluster.apply(POOLS)
+    calls.cluster.wait("crd", "pools.example.com", "condition=Established", timeout=SOON)
+    status = {"observedGeneration": 0, "conditions": [{"type": "Ready", "status": "True"}]}
+    calls.cluster.create({"apiVersion": "example.com/v1", "kind": "Pool", "metadata": {"name": "p"},
+                          "status": status}, calls.namespace)
 
 
 def result_while_deleted(calls):
@@ -218,6 +242,9 @@ CASES = {
                          "NotFoundError: job/work has no pod"),
     "logs_of_unknown_container": ([run(annotations=QUICK), RESULT, call("logs", "other")],
                                   "NotFoundError: pod POD has no container other"),
+    "logs_of_the_default_container": (
+        [create_pod_with_a_default_container, pods_are("Running"), call("logs", target="pod/two")],
+        r"b'second\\n'"),
     "expired": ([*UNSCHEDULABLE, patch(activeDeadlineSeconds=0), RESULT], EXPIRED),
     "expired_in_wait_job": (
         [*UNSCHEDULABLE, patch(activeDeadlineSeconds=0), RESULT, call("wait_job")], EXPIRED),
@@ -227,6 +254,10 @@ CASES = {
 REAL_CLOCK_CASES = {
     "deleted": ([result_while_deleted],
                 'NotFoundError: jobs.batch "work" was deleted before it ended'),
+    "timeout_stale_generation": (
+        [create_stale_object, call("wait", "pool", "p", "condition=Ready")],
+        ("TimeoutError: timed out waiting for condition=Ready on pools.example.com/p: "
+         "its controller has not seen the latest generation")),
     "timeout_suspended": ([create(spec={"suspend": True}), TIME_OUT],
                           TIMED_OUT + "the Job is suspended"),
     "timeout_zero": ([create(spec={"suspend": True}), call("result", 0)],
@@ -297,9 +328,21 @@ class JobCallsTest(unittest.TestCase):
 
     def test_a_wait_ends_at_the_limit_of_virtual_time(self):
         with (skiff.Cluster(runtime="fake", clock="virtual") as cluster,
-              mock.patch("skiff._operations._VIRTUAL_LIMIT_SECONDS", 10),
               self.assertRaisesRegex(skiff.TimeoutError, "was advanced")):
-            cluster.run("x", annotations=ENDLESS).wait()
+            cluster.run("x", annotations={RUN_SECONDS: str(31 * 86400)}).wait()
+
+    def test_following_a_pod_waits_for_its_default_container(self):
+        manifest = pod("late", **{"output.work": "main", "run_seconds.setup": 100})
+        manifest["spec"].update(SETUP)
+        with skiff.Cluster(runtime="fake", clock="virtual") as cluster:
+            cluster.create(manifest)
+            cluster.advance(10)
+            end_setup = threading.Timer(10 * BRIEFLY, cluster.advance, [100])
+            end_setup.start()
+            try:
+                self.assertEqual(next(cluster.follow_logs("late")), b"main\n")
+            finally:
+                end_setup.join()
 
     def test_a_handle_has_an_empty_log_if_its_container_never_started(self):
         with skiff.Cluster(runtime="fake", clock="virtual") as cluster:

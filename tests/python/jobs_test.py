@@ -1,10 +1,12 @@
 """Jobs, waits and logs: what a backend needs most."""
 import json
+import queue
 import unittest
 
 import skiff
 from simulated import SOON, ClusterTest, job
 from simulated import pod as pod_manifest
+from support.api_proxy import ApiProxy
 
 
 class Jobs(ClusterTest):
@@ -144,34 +146,32 @@ class Logs(ClusterTest):
         follower.close()
 
     def test_a_stream_is_taken_up_where_it_broke(self):
-        opened = []
-        real = self.cluster.open_logs
+        started = queue.SimpleQueue()
 
-        class Breaking:
-            def __init__(self, stream):
-                self.stream = stream
-                self.left = 2
+        class Manual(skiff.Runtime):
+            name = "manual"
 
-            def __enter__(self):
-                return self
+            def start(self, container):
+                container.running()
+                started.put(container)
 
-            def __exit__(self, *_):
-                self.stream.close()
+            def stop(self, container, force):
+                container.exited(0)
 
-            def next(self):
-                self.left -= 1
-                if self.left == 0:
-                    raise skiff.UnavailableError("broken")
-                piece = self.stream.next(SOON)
-                return piece[:2]
-
-        def open_logs(pod, container, namespace, offset):
-            opened.append(offset)
-            return Breaking(real(pod, container, namespace, offset))
-
-        self.cluster.open_logs = open_logs
-        self.assertEqual(b"".join(self.cluster.follow_logs(self.pod)), b"hello\n")
-        self.assertEqual(opened, [0, 2, 4, 6])
+        manifest = pod_manifest("talk")
+        manifest["spec"]["runtimeClassName"] = "manual"
+        with (skiff.Cluster(runtime="fake", runtimes=[Manual()],
+                            listen="http://127.0.0.1:0") as cluster,
+              ApiProxy(cluster.url) as proxy, skiff.connect(proxy.kubeconfig) as remote):
+            cluster.create(manifest)
+            container, follower = started.get(timeout=SOON), remote.follow_logs("talk")
+            for piece in (b"he\n", b"ll\n", b"o\n"):
+                container.write_log(piece)
+                self.assertEqual(next(follower), piece)
+                proxy.break_connections()
+            container.exited(0)
+            self.assertEqual(list(follower), [])
+            self.assertGreaterEqual(sum("/talk/log" in head for head in proxy.heads), 4)
 
     def test_closing_the_cluster_ends_a_follower(self):
         self.cluster.create(pod_manifest("calm", "said"))

@@ -1,12 +1,14 @@
 """The options of `run` on simulated pods: what they become, what is refused, and time limits."""
 import base64
+import ctypes
 import pathlib
 import unittest
-from unittest import mock
 
 import skiff
 import support
 from simulated import SOON
+from skiff import _run
+from skiff._library import lib, take
 from support.api_proxy import ApiProxy, as_other_kubernetes
 
 MINUTE = {"fake.skiff.dev/run-seconds": "60", "fake.skiff.dev/output": "up"}
@@ -67,10 +69,11 @@ class OptionsTest(unittest.TestCase):
                 self.cluster.run("x", **options)
         with self.assertRaisesRegex(skiff.NotFoundError, "absent"):
             self.cluster.run("x", files={"a": pathlib.Path("/absent")})
-        with mock.patch.object(self.cluster, "_run_target", lambda: "skiff"):
+        with skiff.Cluster(runtime="process", nodes=0) as real:
             for options in ({"network": False}, {"outputs": ["/tmp/out"]}):
                 with self.assertRaisesRegex(skiff.InvalidError, "image"):
-                    self.cluster.run(None, "true", **options)
+                    real.run(None, "true", **options)
+            self.assertEqual(real.list("jobs"), [])
         self.assertEqual(self.cluster.list("jobs") + self.cluster.list("secrets"), [])
 
     def test_run_timeout_leaves_out_the_wait_for_a_node(self):
@@ -86,8 +89,11 @@ class OptionsTest(unittest.TestCase):
         self.assertEqual(self.cluster.list("jobs"), [])
 
     def test_a_job_whose_client_died_during_the_upload_fails(self):
-        with mock.patch.object(self.cluster, "patch"):
-            job = self.cluster.run("x", stdin="a")
+        requests = ctypes.c_void_p()
+        self.assertEqual(lib.skiff_job_plan(b"simulated", *_run.encode("x", None, {"stdin": "a"}),
+                                            ctypes.byref(requests), None), 0)
+        only_the_job = take(requests).splitlines()[0]
+        job = self.cluster.job(self.cluster.create(only_the_job)["metadata"]["name"])
         self.assertEqual(job.wait(SOON).cause, "InputsIncomplete")
         self.assertEqual(self.cluster.list("pods"), [])
 

@@ -73,7 +73,7 @@ class VirtualClockTest(unittest.TestCase):
         for wait in (lambda: cluster.wait_job("long", timeout=0.01),
                      lambda: list(cluster.wait_jobs(["long"], timeout=0.01)),
                      lambda: cluster.wait("job", "long", "condition=Complete", timeout=0.01)):
-            with self.assertRaisesRegex(skiff.TimeoutError, r"clock \(seed 7\) stands still"):
+            with self.assertRaisesRegex(skiff.TimeoutError, r"clock stands still .*seed 7\)"):
                 wait()
         self.assertEqual(cluster.now, start)
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from . import errors
-from ._backend import Reconnecting, Stream
+from ._backend import Pollable, Reconnecting, Stream
 from ._io import IO
 from ._library import Deadline
 
@@ -27,7 +27,7 @@ def close_when_done(opening: concurrent.futures.Future[Any]) -> None:
 class AsyncIO(IO):
     def __init__(self) -> None:
         self._pool = concurrent.futures.ThreadPoolExecutor(_THREADS, "skiff-aio")
-        self._waiting: dict[Stream[Any], Callable[[], None]] = {}
+        self._waiting: dict[Pollable, Callable[[], None]] = {}
 
     def shutdown(self) -> None:
         self._pool.shutdown(wait=False)
@@ -53,9 +53,6 @@ class AsyncIO(IO):
     async def open(self, function: Callable[..., Stream[T]], *arguments: Any) -> Stream[T]:
         return await self.acquire(function, *arguments)
 
-    async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
     async def next(self, stream: Stream[T], timeout: float | None) -> T | None:
         deadline = Deadline(timeout)
         await asyncio.sleep(0)  # A stream that always has data must not starve other tasks.
@@ -75,7 +72,10 @@ class AsyncIO(IO):
             else:
                 await self._readable(stream, left)
 
-    async def _readable(self, stream: Stream[Any], seconds: float | None) -> None:
+    async def readable(self, source: Pollable) -> None:
+        await self._readable(source, None)
+
+    async def _readable(self, stream: Pollable, seconds: float | None) -> None:
         if stream in self._waiting:
             raise RuntimeError("another task is already waiting on this stream")
         loop, fd = asyncio.get_running_loop(), stream.fileno()

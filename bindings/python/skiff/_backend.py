@@ -1,4 +1,4 @@
-"""The operations that the Job logic needs from a cluster, embedded or remote."""
+"""What the waits and the image builds need from a cluster, embedded or connected."""
 from __future__ import annotations
 
 import builtins
@@ -16,6 +16,10 @@ if TYPE_CHECKING:
 
 T_co = TypeVar("T_co", covariant=True)
 Object = dict[str, Any]
+
+
+class Pollable(Protocol):
+    def fileno(self) -> int: ...
 
 
 class Stream(Protocol[T_co]):
@@ -51,8 +55,10 @@ class Backend(ABC):
     """Each method blocks for one request at most. Any thread may call."""
 
     namespace = "default"  # Used by calls that name no namespace.
-    _has_pod_rules = False  # Whether simulated pods may end without an annotation.
-    _auto_advance = False
+
+    @abstractmethod
+    def _call(self, function: Any, *arguments: Any) -> None:
+        """Calls a function of the C API with the cluster's handle, and raises its error."""
 
     @abstractmethod
     def get(self, kind: str, name: str, namespace: str = "") -> Object: ...
@@ -76,39 +82,8 @@ class Backend(ABC):
               fields: str | None = None) -> EventStream: ...
 
     @abstractmethod
-    def _why_queued(self, name: str, job: str, namespace: str) -> str:
-        """Returns why the queue `name` has not admitted the Job."""
-
-    @abstractmethod
     def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
                   offset: int = 0) -> Stream[bytes]: ...
-
-    @abstractmethod
-    def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes: ...
-
-    @abstractmethod
-    def _read_stream(self, pod: str, container: str, namespace: str, stream: int) -> bytes:
-        """Returns a container's standard output (1) or standard error (2)."""
-
-    @abstractmethod
-    def _open_exec(self, pod: str, container: str, namespace: str,
-                   command: builtins.list[str]) -> Stream[bytes]:
-        """Starts a command. Each item of the stream begins with the number of its channel."""
-
-    @abstractmethod
-    def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
-        """Raises TimeoutError unless the condition of `wait` holds now."""
-
-    @abstractmethod
-    def _is_open(self) -> bool: ...
-
-    def _normalize(self, manifest: Manifest) -> Manifest:
-        """Returns the manifest of one object as `create` will send it."""
-        return manifest
-
-    def _start_job(self, manifest: Manifest, namespace: str) -> Object:
-        """Creates a Job that the caller will wait for."""
-        return self.create(manifest, namespace)
 
     def _open_build(self, definition: Object, namespace: str) -> Stream[bytes]:
         """Starts an image build. _image_builds.py describes the stream."""
@@ -118,55 +93,9 @@ class Backend(ABC):
                         name: str | None) -> str:
         raise errors.UnsupportedError("this client cannot save containers")
 
-    def _simulates_pods(self) -> bool:
-        """Returns whether pods without a runtime class are known to be simulated."""
-        return False
-
-    def _run_target(self) -> str:
-        """Returns the `target` of skiff_job_plan. The first call may send a request."""
-        return "simulated" if self._simulates_pods() else "skiff"
-
-    def _virtual_seed(self) -> int | None:
-        """Returns the seed of the virtual clock, or None on a real clock."""
-        return None
-
-    def _advance(self, seconds: float) -> None:
-        raise errors.ConflictError("cannot advance the clock: the cluster has a real clock")
-
 
 def name_selector(name: str, field: str = "metadata.name") -> str:
     return field + "=" + "".join("\\" + c if c in "\\,=" else c for c in name)
-
-
-def pod_selector(owner: Object) -> str | None:
-    """Returns the label selector for the pods of a workload or Service, if it has one."""
-    selector = owner.get("spec", {}).get("selector")
-    if not selector or not isinstance(selector, dict):
-        return None
-    if "matchLabels" not in selector and "matchExpressions" not in selector:
-        selector = {"matchLabels": selector}
-    terms = [f"{key}={value}" for key, value in selector.get("matchLabels", {}).items()]
-    for term in selector.get("matchExpressions", []):
-        key, operator = term["key"], term["operator"]
-        if operator in ("In", "NotIn"):
-            terms.append(f"{key} {operator.lower()} ({','.join(term['values'])})")
-        else:
-            terms.append(key if operator == "Exists" else f"!{key}")
-    return ",".join(terms) or None
-
-
-def pods_of(backend: Backend, owner: Object) -> list[Object]:
-    """Returns the pods that a workload selects, oldest first."""
-    selector = pod_selector(owner)
-    if selector is None:
-        return []
-    pods = backend.list("pods", owner["metadata"].get("namespace"), selector)
-    return sorted(pods, key=lambda pod: pod["metadata"]["creationTimestamp"])
-
-
-def container_statuses(pod: Object) -> list[Object]:
-    status = pod.get("status", {})
-    return [*status.get("initContainerStatuses", []), *status.get("containerStatuses", [])]
 
 
 def failure(cls: type[errors.SkiffError], code: int, reason: str,

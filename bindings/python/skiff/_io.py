@@ -1,15 +1,15 @@
 """Lets one implementation serve blocking callers and asyncio.
 
-The Job logic is written as coroutines that wait only through an `IO`. The methods of this blocking
+The waits are written as coroutines that wait only through an `IO`. The methods of this blocking
 `IO` never suspend, so `complete` and `iterate` run such coroutines without an event loop.
 """
 from __future__ import annotations
 
-import time
+import select
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any, TypeVar, cast
 
-from ._backend import Stream
+from ._backend import Pollable, Stream
 
 T = TypeVar("T")
 
@@ -32,12 +32,11 @@ class IO:
     async def next(self, stream: Stream[T], timeout: float | None) -> T | None:
         return stream.next() if timeout is None else stream.next(timeout)
 
-    async def sleep(self, seconds: float) -> None:
-        _sleep(seconds)
-
-
-def _sleep(seconds: float) -> None:
-    time.sleep(seconds)
+    async def readable(self, source: Pollable) -> None:
+        """Waits until the descriptor is readable."""
+        poll = select.poll()
+        poll.register(source.fileno(), select.POLLIN)
+        poll.poll()
 
 
 def complete(work: Awaitable[T]) -> T:

@@ -1,12 +1,6 @@
-"""Submits the Job of `run`, and reads its cause of failure and its output files.
-
-The library checks the options and plans the requests (skiff_job_plan), so that this module only
-sends them, to an embedded cluster or a connected one.
-"""
+"""Converts the arguments of `run` for the library, which checks them and submits the Job."""
 from __future__ import annotations
 
-import base64
-import contextlib
 import ctypes
 import json
 import math
@@ -17,19 +11,15 @@ from typing import IO, Any, Union
 
 from . import errors
 from ._arguments import text
-from ._backend import Backend, Object, container_statuses
+from ._backend import Backend
 from ._library import lib, take
 from ._manifests import command_words
-from .results import ContainerResult, JobResult
+from ._pollable import strings
 
 MAX_INPUT_BYTES = 32 << 20
-JOBS = "jobs.batch"
-RUN = "skiff.dev/run"
-IMAGE_ERROR = "skiff.dev/image-error"
 Content = Union[bytes, str, os.PathLike[str], IO[bytes]]
 
 _MAX_FILES = 10000
-_UPLOADING = "skiff.dev/run-uploading"
 _OPTION_NAMES = {"timeout": "timeoutMs", "run_timeout": "runTimeoutMs", "ttl": "ttlMs",
                  "pull_secrets": "pullSecrets", "gpu_resource": "gpuResource",
                  "user_namespace": "userNamespace", "queue_user": "queueUser"}
@@ -37,12 +27,6 @@ _OPTION_NAMES = {"timeout": "timeoutMs", "run_timeout": "runTimeoutMs", "ttl": "
 
 class _Input(ctypes.Structure):
     _fields_ = (("path", ctypes.c_char_p), ("data", ctypes.c_char_p), ("size", ctypes.c_size_t))
-
-
-def _call(function: Any, *arguments: Any) -> bytes:
-    out, error = ctypes.c_void_p(), ctypes.c_void_p()
-    errors.check(function(*arguments, ctypes.byref(out), ctypes.byref(error)), error)
-    return take(out)
 
 
 def _expand(path: str, content: Content) -> Iterator[tuple[str, Content]]:
@@ -124,142 +108,23 @@ def _json_option(name: str, value: Any) -> Any:
     return dict(value) if isinstance(value, Mapping) else value
 
 
-def plan(backend: Backend, image: str | None, command: str | Sequence[str] | None,
-         options: Mapping[str, Any]) -> list[bytes]:
-    """Returns the requests for the keyword arguments of `run`."""
+def encode(image: str | None, command: str | Sequence[str] | None,
+           options: Mapping[str, Any]) -> tuple[Any, ...]:
+    """Returns the arguments `image` to `input_count` of skiff_job_run_with."""
     words = command_words(command) if command else []
     settings = {_OPTION_NAMES.get(name, name): _json_option(name, value)
                 for name, value in options.items()
                 if value is not None and name not in ("files", "stdin", "namespace")}
     inputs = [_Input(text(path), data, len(data))
               for path, data in read_inputs(options.get("files"), options.get("stdin"))]
-    return _call(lib.skiff_job_plan, text(backend._run_target()), text(image),
-                 (ctypes.c_char_p * (len(words) + 1))(*map(text, words), None),
-                 json.dumps(settings).encode(), (_Input * len(inputs))(*inputs),
-                 len(inputs)).split(b"\n")
+    return (text(image), strings(words), json.dumps(settings).encode(),
+            (_Input * len(inputs))(*inputs), len(inputs))
 
 
-def _store_inputs_and_start(backend: Backend, requests: list[bytes], meta: Object) -> None:
-    for secret in requests[1:-1]:
-        with contextlib.suppress(errors.AlreadyExistsError):
-            backend.create(secret.replace(b"${JOB_NAME}", meta["name"].encode())
-                           .replace(b"${JOB_UID}", meta["uid"].encode()), meta["namespace"])
-    backend.patch(JOBS, meta["name"], json.loads(requests[-1]), meta["namespace"])
-
-
-def _resume_upload(backend: Backend, requests: list[bytes], namespace: str) -> None:
-    """Completes an existing Job whose creator died while it sent the same requests."""
-    wanted = json.loads(requests[0])["metadata"]
-    if len(requests) == 1 or "name" not in wanted:
-        return
-    with contextlib.suppress(errors.NotFoundError):
-        meta = backend.get(JOBS, wanted["name"], namespace)["metadata"]
-        if meta.get("annotations", {}).get(_UPLOADING) == wanted["annotations"][_UPLOADING]:
-            _store_inputs_and_start(backend, requests, meta)
-
-
-def submit(backend: Backend, requests: list[bytes], namespace: str) -> Object:
-    """Sends the requests of `plan`, and returns the metadata of the Job."""
-    try:
-        meta: Object = backend.create(requests[0], namespace)["metadata"]
-    except errors.AlreadyExistsError:
-        _resume_upload(backend, requests, namespace)
-        raise
-    name = meta["name"]
-    if len(requests) == 1:
-        return meta
-    try:
-        _store_inputs_and_start(backend, requests, meta)
-    except BaseException:
-        with contextlib.suppress(errors.SkiffError):
-            backend.delete(JOBS, name, namespace)
-        raise
-    return meta
-
-
-def pod_annotations(job: Object) -> dict[str, str]:
-    annotations: dict[str, str] = job["spec"]["template"].get("metadata", {}).get("annotations", {})
-    return annotations
-
-
-def explain_failure(job: Object, pods: list[Object], result: JobResult) -> None:
-    """Sets the cause of a failed Job's result, and its message if there is a better one."""
-    failed = [pod for pod in pods if pod.get("status", {}).get("phase") != "Succeeded"]
-    found = json.loads(_call(lib.skiff_job_explain, json.dumps(job).encode(),
-                             json.dumps(failed[-1]).encode() if failed else None,
-                             text(result.reason)))
-    result.cause, result.message = found["cause"], found["message"] or result.message
-
-
-def last_container(result: JobResult) -> ContainerResult | None:
-    """Returns the container whose log and files belong to the result; None if its pod is gone."""
-    if result.succeeded and all(each.exit_code != 0 for each in result.containers):
-        return None
-    return result.containers[-1] if result.containers else None
-
-
-def _last_bundle(backend: Backend, meta: Object, result: JobResult) -> bytes:
-    """Returns the outputs of the last attempt; b"" if some of its Secrets are missing."""
-    last, listed = last_container(result), {each.pod for each in result.containers}
-    attempts: dict[int, dict[int, Object]] = {}
-    for secret in backend.list("secrets", meta["namespace"], f"skiff.dev/output-of={meta['uid']}"):
-        about = secret["metadata"]
-        pod = about["annotations"]["skiff.dev/pod"]
-        if pod != last.pod if last else pod in listed:
-            continue
-        parts = attempts.setdefault(int(about["annotations"]["skiff.dev/ended"]), {})
-        parts[int(about["name"].rpartition("-")[2])] = secret
-    parts = attempts[max(attempts)] if attempts else {}
-    if any(secret["metadata"]["annotations"]["skiff.dev/parts"] != str(len(parts))
-           for secret in parts.values()):
-        return b""
-    return b"".join(base64.b64decode(parts[number]["data"]["data"]) for number in sorted(parts))
-
-
-def read_outputs(backend: Backend, result: JobResult,
-                 namespace: str) -> tuple[dict[str, bytes], dict[str, str]]:
-    """Returns the output files of a finished Job, and why the other outputs were not returned.
-    src/client/run_protocol.h has the format."""
-    name = result.name
-    try:
-        job = backend.get(JOBS, name, namespace)
-    except errors.NotFoundError:  # Its TTL has passed.
-        return {}, {".": "the Job was deleted before any outputs were read"}
-    paths = json.loads(pod_annotations(job).get("skiff.dev/run-outputs", "[]"))
-    bundle = _last_bundle(backend, job["metadata"], result) if paths else b""
-    if not bundle:
-        return {}, {path.removesuffix("/"): "no pod has stored it" for path in paths}
-    files, problems = {}, {}
-    at = bundle.index(b"\n") + 1
-    for entry in json.loads(bundle[:at]):
-        if "error" in entry:
-            problems[entry["path"]] = entry["error"]
-        else:
-            files[entry["path"]] = bundle[at:at + entry["size"]]
-            at += entry["size"]
-    if at != len(bundle):
-        raise errors.DataLossError(f"cannot read the outputs of job/{name}: they are damaged")
-    if result.cause == "PodLost" and result.containers:
-        problems.update(dict.fromkeys(files, "it may be incomplete: the pod was lost"))
-    return files, problems
-
-
-def stop_jobs_without_image(backend: Backend, jobs: Mapping[str, Object]) -> None:
-    """Fails those Jobs of `run`, given as metadata by UID, whose image can never be pulled. Only
-    Skiff's kubelet does that by itself."""
-    for namespace in {meta["namespace"] for meta in jobs.values()}:
-        for pod in backend.list("pods", namespace, None, "status.phase=Pending"):
-            meta = pod["metadata"]
-            job = jobs.get(meta.get("labels", {}).get("batch.kubernetes.io/controller-uid", ""))
-            if job is None or RUN not in meta.get("annotations", {}):
-                continue
-            for status in container_statuses(pod):
-                waiting = status.get("state", {}).get("waiting", {})
-                reason, message = waiting.get("reason", ""), waiting.get("message", "")
-                if reason in ("InvalidImageName", "ErrImageNeverPull") or "Image" in reason and any(
-                        phrase in message for phrase in
-                        (": not found", "manifest unknown", "access denied", "no match for")):
-                    why = f"the image \"{status['image']}\" is unavailable: {reason}: {message}"
-                    backend.patch(JOBS, job["name"], {
-                        "metadata": {"annotations": {IMAGE_ERROR: why}},
-                        "spec": {"activeDeadlineSeconds": 0}}, namespace)
+def submit(backend: Backend, image: str | None, command: str | Sequence[str] | None,
+           options: Mapping[str, Any]) -> str:
+    """Takes the keyword arguments of `run`, and returns the name of the Job."""
+    name = ctypes.c_void_p()
+    backend._call(lib.skiff_job_run_with, text(options.get("namespace") or backend.namespace),
+                  *encode(image, command, options), ctypes.byref(name))
+    return take(name).decode()

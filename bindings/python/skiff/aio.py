@@ -114,7 +114,7 @@ class Job:
         return f"<skiff.aio.Job {self.namespace}/{self.name}>"
 
     async def poll(self) -> JobResult | None:
-        return (await self._operations.poll_job(self.name, self.namespace))[1]
+        return await self._operations.poll_job(self.name, self.namespace)
 
     async def wait(self, timeout: float | None = None) -> JobResult:
         return await self._operations.finish_job(self.name, self.namespace, Deadline(timeout))

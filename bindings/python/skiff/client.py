@@ -42,7 +42,7 @@ class Job:
 
     def poll(self) -> JobResult | None:
         """Returns the result, or None if the Job has not ended."""
-        return complete(self._operations.poll_job(self.name, self.namespace))[1]
+        return complete(self._operations.poll_job(self.name, self.namespace))
 
     def wait(self, timeout: float | None = None) -> JobResult:
         """Waits for the Job to end. After a TimeoutError the Job continues."""
@@ -104,9 +104,6 @@ class Client(Backend):
 
     @abstractmethod
     def _queue_position(self, name: str, job: str, namespace: str) -> int: ...
-
-    def _require_queues(self, namespace: str) -> None:
-        """Raises UnsupportedError if the cluster has no queue controller."""
 
     @abstractmethod
     def _open_sandbox(self, pod: Object) -> Sandbox: ...
@@ -176,8 +173,7 @@ class Client(Backend):
         may have MAX_INPUT_BYTES. `outputs` names files and directories for `Job.result().files`."""
         options = _run.keywords(locals())
         image = complete(_image_builds.reference_of(self, IO(), image, namespace))
-        requests = _run.plan(self, image, command, options)
-        return self.job(_run.submit(self, requests, namespace)["name"], namespace)
+        return self.job(_run.submit(self, image, command, options), namespace)
 
     def map(self, function_or_command: Task, inputs: Items, *, image: str | Image | None = None,
             max_in_flight: int = 8, ordered: bool = True, python: str = "python3",

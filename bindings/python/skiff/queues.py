@@ -7,12 +7,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from . import errors
+from ._arguments import number, text
+from ._library import lib
 
 if TYPE_CHECKING:
     from ._async_io import AsyncIO
     from .client import Client
 
-_PREFIX = "skiff-queue-"
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
 
 
@@ -53,14 +54,12 @@ class Queue:
                 resources: Mapping[str, float | str] | None) -> None:
         if isinstance(max_running, bool) or not isinstance(max_running, (int, type(None))):
             raise TypeError(f"max_running: want an int, not {type(max_running).__name__}")
+        if max_running is not None and max_running < 0:
+            raise errors.InvalidError(f"max_running is {max_running}; it must not be negative")
         limits = [("cpu", cpu), ("memory", memory), *dict(resources or {}).items()]
-        data = {"max-running": "" if max_running is None else str(max_running),
-                "resources": ",".join(f"{name}={amount}" for name, amount in limits
-                                      if amount is not None)}
-        self._client._require_queues(self.namespace)
-        self._client.apply({"apiVersion": "v1", "kind": "ConfigMap",
-                            "metadata": {"name": _PREFIX + self.name}, "data": data},
-                           self.namespace)
+        amounts = ",".join(f"{name}={amount}" for name, amount in limits if amount is not None)
+        self._client._call(lib.skiff_queue_define, text(self.namespace), text(self.name),
+                           -1 if max_running is None else number(max_running, 64), text(amounts))
 
     def status(self) -> QueueStatus:
         """Raises NotFoundError if the queue is not defined."""
@@ -78,7 +77,7 @@ class Queue:
 
     def delete(self) -> None:
         """Running Jobs continue, and waiting ones stay suspended. The queue need not exist."""
-        self._client.delete("configmaps", _PREFIX + self.name, self.namespace)
+        self._client._call(lib.skiff_queue_delete, text(self.namespace), text(self.name))
 
 
 class AsyncQueue:

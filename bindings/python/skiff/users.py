@@ -18,11 +18,8 @@ class UserClient(Embedded, UserObjects):
 
     def __init__(self, pointer: ctypes.c_void_p, cluster: Embedded) -> None:
         super().__init__(pointer)
-        self._cluster_handle = cluster._handle
         self._clock = cluster._clock
         self._runtime = cluster._runtime
-        self._has_pod_rules = cluster._has_pod_rules
-        self._auto_advance = cluster._auto_advance
         self._closed = False
 
     def apply(self, manifest: Manifests,
@@ -38,9 +35,6 @@ class UserClient(Embedded, UserObjects):
         """Makes later calls raise UnavailableError. The cluster and open watches continue."""
         # Another thread may be in a call, so the handle is freed only with this object.
         self._closed = True
-
-    def _is_open(self) -> bool:
-        return not self._closed and self._cluster_handle.is_open
 
     def _call(self, function: Any, *arguments: Any) -> None:
         if self._closed:
