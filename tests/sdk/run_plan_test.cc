@@ -134,7 +134,7 @@ TEST_CASE("AJobWithInputsIsStartedByAPatch") {
   CHECK(plain->start_patch.empty());
   CHECK_THAT(plain->job, !Contains("suspend"));
 
-  const auto plan = PlanWith([](RunOptions& o) { o.stdin_data = std::string(3 << 19, 'a'); });
+  const auto plan = PlanWith([](RunOptions& o) { o.stdin_data = std::string(1 << 20, 'a'); });
   CHECK_THAT(plan->job, Contains(R"("suspend":true)") && Contains(R"(run-inputs":"2")"));
   REQUIRE(plan->secrets.size() == 2);
   for (const std::string& secret : plan->secrets) {
