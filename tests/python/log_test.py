@@ -1,5 +1,7 @@
 """A cluster's log goes to the logger "skiff", if the program has configured logging."""
+import logging
 import pathlib
+import signal
 import tempfile
 import threading
 import unittest
@@ -29,6 +31,19 @@ class LogTest(unittest.TestCase):
         for thread in forwarders():
             thread.join(60)
         self.assertEqual(forwarders(), [])
+
+    def test_the_thread_takes_no_signals(self):
+        handler = logging.StreamHandler()
+        logging.getLogger().addHandler(handler)
+        self.addCleanup(logging.getLogger().removeHandler, handler)
+        before = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+        with skiff.Cluster(runtime="fake", nodes=0):
+            [thread] = forwarders()
+            status = pathlib.Path(f"/proc/self/task/{thread.native_id}/status").read_text()
+        thread.join()
+        blocked = int(status.partition("SigBlk:")[2].split()[0], 16)
+        self.assertTrue(blocked >> (signal.SIGUSR2 - 1) & 1)
+        self.assertEqual(signal.pthread_sigmask(signal.SIG_BLOCK, ()), before)
 
     def test_without_a_handler_nothing_is_forwarded(self):
         with skiff.Cluster(runtime="fake"):

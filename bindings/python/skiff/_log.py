@@ -6,28 +6,38 @@ empties. They therefore cannot wait for the GIL or a handler's lock during a for
 from __future__ import annotations
 
 import ctypes
+import logging
 import sys
 import threading
-from typing import TYPE_CHECKING, Any
+from signal import SIG_BLOCK, SIG_SETMASK, pthread_sigmask, valid_signals
+from typing import Any
 
 from . import errors
 from ._library import Signal, lib, take
 
-if TYPE_CHECKING:
-    import logging
-
-_LEVELS = {1: 40, 2: 30, 3: 20, 4: 10}  # To logging.ERROR, WARNING, INFO and DEBUG.
+_LEVELS = {1: logging.ERROR, 2: logging.WARNING, 3: logging.INFO, 4: logging.DEBUG}
 _FLUSH_SECONDS = 2
 
 
 def _configured_logger() -> logging.Logger | None:
-    """Without a handler, logging would print warnings, and the library must stay silent."""
-    if "logging" not in sys.modules:
-        return None
-    import logging
-
+    """Returns the logger if the program has a handler for it. Otherwise no thread is needed."""
     logger = logging.getLogger("skiff")
-    return logger if logger.hasHandlers() else None
+    current: logging.Logger | None = logger
+    while current is not None:
+        if any(not isinstance(handler, logging.NullHandler) for handler in current.handlers):
+            return logger
+        current = current.parent if current.propagate else None
+    return None
+
+
+def _start_without_signals(thread: threading.Thread) -> None:
+    """As the library's own threads, it must not take a signal that the program has blocked."""
+    mask = pthread_sigmask(SIG_BLOCK, ())
+    try:
+        pthread_sigmask(SIG_BLOCK, valid_signals())
+        thread.start()
+    finally:
+        pthread_sigmask(SIG_SETMASK, mask)
 
 
 class LogForwarder:
@@ -43,7 +53,7 @@ class LogForwarder:
         try:
             if (logger := _configured_logger()) is not None:
                 self._start(logger, options)
-            code = function(options, *outputs)
+            code = int(function(options, *outputs))
         finally:
             if code != 0:
                 self.close()
@@ -71,7 +81,7 @@ class LogForwarder:
             signal = Signal(lib.skiff_logger_fd(queue), RuntimeError)
             thread = threading.Thread(target=self._run, args=(logger, queue, signal),
                                       name="skiff-log", daemon=True)
-            thread.start()
+            _start_without_signals(thread)
         except (OSError, RuntimeError) as cause:
             if signal is not None:
                 signal.close()
@@ -97,5 +107,5 @@ def _deliver(logger: logging.Logger, queue: ctypes.c_void_p) -> None:
         try:
             logger.log(_LEVELS[level.value], "%s%s", component and component + ": ", message,
                        extra={"skiff_component": component})
-        except Exception:  # A failing filter or handler must not end the forwarding.
+        except Exception:  # noqa: BLE001 - A failing filter or handler must not end the forwarding.
             sys.excepthook(*sys.exc_info())
