@@ -58,15 +58,18 @@ class BackupsTest(unittest.TestCase):
             cluster.load_image(self.archive)
             cluster.apply(CLAIM)
             job = cluster.run(image.IMAGE, ["sh", "-c", "echo first > /data/file"],
-                              volumes={"/data": "data"})
+                              volumes={"/data": "claim:data"})
             self.assertTrue(job.wait(timeout=60).succeeded)
             backup = cluster.create_backup()
             self.assertEqual(backup.claims, [skiff.BackupClaim("default/data", "node-0", "copied")])
             copy = skiff.extract_claim("data", self.root / "copy", config=self.config)
             self.assertEqual(pathlib.Path(copy.path, "file").read_text(), "first\n")
 
-            file = pathlib.Path(cluster.restore_claim("data", config=self.config).path, "file")
+            [file] = (self.root / "data/nodes/node-0/local-path").rglob("file")
+            file.write_text("second")
+            restored = cluster.restore_claim("data", config=self.config)
             self.assertEqual(file.read_text(), "first\n")
+            self.assertEqual(pathlib.Path(restored.old_files, "file").read_text(), "second")
             with self.assertRaises(skiff.NotFoundError):
                 cluster.restore_claim("other", config=self.config)
 
