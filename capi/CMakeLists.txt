@@ -5,12 +5,13 @@ add_library(skiff_capi STATIC ${sources})
 target_include_directories(skiff_capi PUBLIC ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
 target_compile_definitions(skiff_capi PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")
 target_compile_options(skiff_capi PRIVATE ${SKIFF_WARNINGS})
-target_link_libraries(skiff_capi PUBLIC skiff_cluster skiff_dashboard)
+target_link_libraries(skiff_capi PUBLIC skiff_cluster skiff_dashboard skiff_options)
 skiff_unity(skiff_capi)
 
 # The modules that define a symbol of exports.map.
 set(exporting skiff_capi skiff_cluster skiff_operations skiff_server skiff_worker skiff_sdk)
 set(rooms ${exporting} skiff_harness skiff_extensions skiff_images skiff_datadir
+  skiff_options
   skiff_loops skiff_node skiff_apiserver skiff_controllers skiff_scheduler
   skiff_network skiff_dns skiff_ingress skiff_runtime skiff_store skiff_streaming skiff_client
   skiff_raft skiff_http skiff_cel skiff_api skiff_pch

@@ -6,6 +6,7 @@
 #include "api/json_value.h"
 #include "base/status.h"
 #include "capi/internal.h"
+#include "options/settings.h"
 
 using skiff::api::JsonValue;
 using skiff::capi::Check;
@@ -17,24 +18,6 @@ using skiff::capi::Text;
 using skiff::capi::Whole;
 
 namespace {
-
-// What `name` means among the built-in runtimes and the options' own, of which it comes first.
-absl::StatusOr<skiff::RuntimeKind> ChooseRuntime(const std::string& name,
-                                                 std::vector<skiff::CustomRuntime>* own) {
-  if (name == "linux") return skiff::RuntimeKind::kLinux;
-  if (name == "process") return skiff::RuntimeKind::kProcess;
-  if (name == "fake") return skiff::RuntimeKind::kFake;
-  std::string known = "linux, process, fake";
-  for (auto it = own->begin(); it != own->end(); ++it) {
-    if (it->name == name) {
-      std::rotate(own->begin(), it, it + 1);
-      return skiff::RuntimeKind::kCustom;
-    }
-    absl::StrAppend(&known, ", ", it->name);
-  }
-  return absl::InvalidArgumentError(
-      absl::StrCat("option runtime: \"", name, "\" is not one of ", known));
-}
 
 // Names that the cluster will write into objects and logs.
 absl::Status CheckNames(const skiff::Extensions& extensions) {
@@ -192,15 +175,14 @@ skiff_code skiff_cluster_open(const skiff_options* options, skiff_cluster** clus
     const skiff_options defaults;
     const skiff_options& given = options == nullptr ? defaults : *options;
     if (given.out_of_memory) return absl::ResourceExhaustedError("out of memory for the options");
-    skiff::ClusterOptions copy = given.options;
-    SKIFF_RETURN_IF_ERROR(skiff::capi::ReadHarness(given, &copy));
     if (!given.wrong.empty()) return absl::InvalidArgumentError(given.wrong);
     if (!given.worker.server.empty()) {
       return absl::InvalidArgumentError("the options join a server: use skiff_worker_open");
     }
-    SKIFF_RETURN_IF_ERROR(CheckNames(copy.extensions));
-    SKIFF_RETURN_IF_ERROR(skiff::capi::CheckMember(copy));
-    SKIFF_ASSIGN_OR_RETURN(copy.runtime, ChooseRuntime(given.runtime, &copy.extensions.runtimes));
+    SKIFF_RETURN_IF_ERROR(CheckNames(given.options.extensions));
+    SKIFF_RETURN_IF_ERROR(skiff::capi::CheckMember(given.options));
+    SKIFF_ASSIGN_OR_RETURN(const skiff::ClusterOptions copy,
+                           skiff::options::ClusterOptionsOf(given));
     SKIFF_ASSIGN_OR_RETURN(std::unique_ptr<skiff::Cluster> opened, skiff::Cluster::Open(copy));
     auto handle = std::make_unique<skiff_cluster>();
     handle->url = opened->url();

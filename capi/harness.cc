@@ -2,10 +2,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "capi/internal.h"
 #include "harness/fault_json.h"
+#include "options/values.h"
 
 using skiff::Fault;
 using skiff::capi::Check;
@@ -19,19 +19,6 @@ using skiff::capi::Whole;
 struct skiff_saved {
   std::shared_ptr<const skiff::SavedCluster> state;
 };
-
-absl::Status skiff::capi::ReadHarness(const skiff_options& options, skiff::ClusterOptions* out) {
-  if (options.clock != "real" && options.clock != "virtual") {
-    return absl::InvalidArgumentError(
-        absl::StrCat("option clock: \"", options.clock, "\" is not one of real, virtual"));
-  }
-  out->clock = options.clock == "virtual" ? ClockKind::kVirtual : ClockKind::kReal;
-  for (const absl::string_view name :
-       absl::StrSplit(options.controllers_off, ',', absl::SkipWhitespace())) {
-    out->controllers_off.emplace(absl::StripAsciiWhitespace(name));
-  }
-  return absl::OkStatus();
-}
 
 extern "C" {
 
@@ -64,7 +51,13 @@ void skiff_options_set_auto_advance(skiff_options* options, int enabled) {
 }
 
 void skiff_options_set_controllers_off(skiff_options* options, const char* names) {
-  if (options != nullptr) Set(options, &options->controllers_off, names, "");
+  if (options == nullptr) return;
+  try {
+    options->options.controllers_off =
+        skiff::options::SplitList<std::set<std::string>>(skiff::capi::OrEmpty(names));
+  } catch (const std::bad_alloc&) {
+    options->out_of_memory = true;
+  }
 }
 
 void skiff_options_set_test_api(skiff_options* options, int on) {

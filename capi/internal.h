@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "base/unique_fd.h"
 #include "capi/skiff.h"
+#include "options/option.h"
 #include "skiff/cluster.h"
 #include "skiff/worker.h"
 
@@ -26,13 +27,8 @@ struct skiff_error {
   std::string status_json;
 };
 
-struct skiff_options {
-  skiff::ClusterOptions options;
-  skiff::WorkerOptions worker;
-  std::string runtime = "linux";
-  std::string wrong;  // What no setter could say of its value.
-  std::string clock = "real";
-  std::string controllers_off;
+struct skiff_options : skiff::options::Settings {
+  std::string wrong;           // What no setter could say of its value.
   bool out_of_memory = false;  // A setter could not keep its value.
 };
 
@@ -71,9 +67,6 @@ absl::StatusOr<LogQuery> ReadLogQuery(const skiff_cluster* cluster, const char* 
 
 // Fills `error` (which may be null) and returns the code. Without memory for it, `*error` stays.
 skiff_code Fail(const absl::Status& status, skiff_error** error) noexcept;
-
-// What the options say of clocks and controllers, into those of the cluster. kInvalidArgument.
-absl::Status ReadHarness(const skiff_options& options, skiff::ClusterOptions* out);
 
 // kInvalidArgument: what the options say of a member is not UTF-8.
 absl::Status CheckMember(const skiff::ClusterOptions& options);

@@ -123,9 +123,34 @@ SKIFF_API void skiff_error_free(skiff_error** error);
 
 /* Options with their defaults: in memory, one node, the linux runtime, no listener, silent. The
  * caller's, until skiff_options_free. NULL only without memory. One thread at a time may use it.
- * The setters below ignore a NULL `options`, take any value, and leave judging it to
+ * The setters that return nothing ignore a NULL `options`, take any value, and leave judging it to
  * skiff_cluster_open; they do not block. */
 SKIFF_API skiff_options* skiff_options_new(void);
+
+/* Sets any option of docs/options.md by its name, such as "nodes" or "audit.log_path". Of this and
+ * an option's own setter, the last call counts. Both strings are copied. `value` is, by type:
+ *
+ *   boolean    "true", "false", "1" or "0"
+ *   integers   decimal; a verbosity is from 0 to 4
+ *   duration   "90s", "1h30m", or a number of seconds
+ *   text, path any bytes
+ *   list       the items with commas between them; "" is the empty list
+ *   map        "KEY=VALUE"; each call adds one entry
+ *
+ * Unlike the setters below it can fail, and then leaves the value as it was. INVALID: an argument
+ * is NULL, there is no such option, or the value has the wrong form. skiff_cluster_open and
+ * skiff_worker_open check ranges, names and combinations, and reject an option that was set here
+ * and applies only to the other of the two. Does not block. */
+SKIFF_API skiff_code skiff_options_set(skiff_options* options, const char* name, const char* value,
+                                       skiff_error** error);
+
+/* Sets *json to an array with an object for each option; free it with skiff_string_free. Its keys:
+ * "name", for skiff_options_set, or "" if only the program has the option; "type", one of
+ * "boolean", "int32", "int64", "uint64", "verbosity", "duration", "text", "path", "list" and "map";
+ * "roles", an array of "dev", "server" and "worker", of which a cluster takes the first two;
+ * "flag", such as "--nodes N", or ""; and "section", "default" and "help", in Markdown for people.
+ * INVALID: `json` is NULL. Any thread may call it. Does not block. */
+SKIFF_API skiff_code skiff_options_describe(char** json, skiff_error** error);
 
 /* Where everything is kept: a directory, made if missing (its parents as well), for one cluster at
  * a time. NULL or "": in memory, and nothing outlives the cluster. Bytes, as the file system takes

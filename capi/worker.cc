@@ -7,6 +7,7 @@
 #include "api/time.h"
 #include "base/status.h"
 #include "capi/internal.h"
+#include "options/settings.h"
 
 struct skiff_worker {
   std::unique_ptr<skiff::Worker> worker;
@@ -16,25 +17,9 @@ struct skiff_worker {
 
 namespace {
 
-absl::StatusOr<skiff::WorkerOptions> WorkerOptionsOf(const skiff_options& given) {
+absl::StatusOr<skiff::WorkerOptions> CheckedWorkerOptions(const skiff_options& given) {
   if (given.out_of_memory) return absl::ResourceExhaustedError("out of memory for the options");
-  skiff::WorkerOptions out = given.worker;
-  out.data_dir = given.options.data_dir;
-  out.registries = given.options.registries;
-  out.devices = given.options.devices;
-  out.direct_routing = given.options.direct_routing;
-  out.pod_max_pids = given.options.pod_max_pids;
-  out.eviction_hard = given.options.eviction_hard;
-  out.strict = given.options.strict;
-  out.verbosity = given.options.verbosity;
-  out.log = given.options.log;
-  if (given.runtime == "fake") {
-    out.runtime = skiff::RuntimeKind::kFake;
-  } else if (given.runtime == "process") {
-    out.runtime = skiff::RuntimeKind::kProcess;
-  } else if (given.runtime != "linux") {
-    return absl::InvalidArgumentError("option runtime: a worker takes linux, process or fake");
-  }
+  SKIFF_ASSIGN_OR_RETURN(skiff::WorkerOptions out, skiff::options::WorkerOptionsOf(given));
   using skiff::capi::Text;
   SKIFF_RETURN_IF_ERROR(
       skiff::capi::Check({Text("server", out.server.c_str()), Text("name", out.name.c_str()),
@@ -118,7 +103,7 @@ skiff_code skiff_worker_open(const skiff_options* options, skiff_worker** worker
   return skiff::capi::Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(
         skiff::capi::Check({Pointer("options", options), Pointer("worker", worker)}));
-    SKIFF_ASSIGN_OR_RETURN(skiff::WorkerOptions wanted, WorkerOptionsOf(*options));
+    SKIFF_ASSIGN_OR_RETURN(skiff::WorkerOptions wanted, CheckedWorkerOptions(*options));
     auto handle = std::make_unique<skiff_worker>();
     SKIFF_ASSIGN_OR_RETURN(handle->worker, skiff::Worker::Open(std::move(wanted)));
     handle->name = handle->worker->name();

@@ -14,6 +14,6 @@ add_executable(skiff ${sources})
 target_compile_options(skiff PRIVATE ${SKIFF_WARNINGS})
 target_compile_definitions(skiff PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")
 target_link_libraries(skiff PRIVATE skiff_allocator skiff_cluster skiff_compose
-  skiff_dashboard skiff_http)
+  skiff_dashboard skiff_http skiff_options)
 skiff_use_pch(skiff)
 skiff_unity(skiff)

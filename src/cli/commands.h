@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "client/remote/kubeconfig.h"
-#include "skiff/server_options.h"
+#include "options/option.h"
 
 namespace skiff::cli {
 
@@ -17,55 +17,10 @@ struct Common {
   std::string request_timeout = "0";
 };
 
-struct DevOptions {
-  int nodes = 1;
-  std::string data_dir;
-  std::string listen = "127.0.0.1:6443";
-  std::string token_auth_file;
-  std::string kubeconfig;  // Where to write it; empty: ~/.kube/skiff.
-  std::string runtime = "linux";
-  bool verbose = false;
-  std::string cluster_cidr;
-  std::string service_cidr;
-  std::string service_node_port_range;
-  std::string cluster_domain;
-  std::vector<std::string> disable;
-  std::string load_balancer_pool;
-  bool ingress_exclusive_hosts = false;
-  std::string ingress_trusted_proxies;
-  std::string scheduling_strategy;
-  std::string encryption_key_file;
-  AuditOptions audit;
-  std::string registries;
-  std::string devices;
-  bool direct_routing = false;
-  std::string eviction_hard;
-  std::string manifest_dir;
-  std::string backup_config;
-  std::string authentication_config;
-  bool ipv6_routed = false;
-  bool test_api = false;
-  bool lightweight_nodes = false;
-  bool strict = false;
-  int64_t pod_max_pids = 0;
-  bool auto_complete = false;
-  std::string pod_rules;
-  bool auto_advance = false;  // Implies a virtual clock.
-};
 // Runs a cluster until SIGTERM or SIGINT.
-absl::Status Dev(const DevOptions& options);
-
-struct ServerOptions {
-  DevOptions cluster;
-  std::string name;  // Empty: the one it had before, or else the host's.
-  std::string peer_listen = "127.0.0.1:2380";
-  std::string peer_advertise;
-  std::string join;  // A token, or @FILE that holds one.
-  DatastoreOptions datastore;
-  std::string compaction_interval = "5m";
-};
+absl::Status Dev(const options::Settings& settings);
 // Runs one member of a control plane until SIGTERM or SIGINT. Pods stay.
-absl::Status Server(const ServerOptions& options);
+absl::Status Server(const options::Settings& settings);
 
 absl::Status MemberList(const std::string& data_dir);
 // Prints the token with which it joins.
@@ -79,7 +34,7 @@ absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, 
                           const std::string& key_file);
 // `options`: who the first member is, if it has a name.
 absl::Status SnapshotRestore(const std::string& file, const std::string& data_dir,
-                             const ServerOptions& options);
+                             const ClusterOptions& options);
 
 // The arguments that choose objects.
 struct Selection {

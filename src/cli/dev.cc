@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
 #include <iostream>
 #include <memory>
 #include <optional>
@@ -24,56 +23,13 @@
 #include "cli/service_notifier.h"
 #include "cli/session.h"
 #include "cli/stop_pods.h"
+#include "options/command_settings.h"
+#include "options/settings.h"
 #include "server/membership/server_name.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cli {
 namespace {
-
-absl::StatusOr<RuntimeKind> RuntimeOf(const std::string& name) {
-  if (name == "linux") return RuntimeKind::kLinux;
-  if (name == "process") return RuntimeKind::kProcess;
-  if (name == "fake") return RuntimeKind::kFake;
-  return absl::InvalidArgumentError(
-      absl::StrCat("--runtime: \"", name, "\" is not one of linux, process, fake"));
-}
-
-ClusterOptions OptionsOf(const DevOptions& options) {
-  ClusterOptions out;
-  out.data_dir = options.data_dir;
-  out.nodes = options.nodes;
-  out.listen = options.listen;
-  out.token_auth_file = options.token_auth_file;
-  out.cluster_cidr = options.cluster_cidr;
-  out.service_cidr = options.service_cidr;
-  out.service_node_port_range = options.service_node_port_range;
-  out.cluster_domain = options.cluster_domain;
-  out.disable.insert(options.disable.begin(), options.disable.end());
-  out.load_balancer_pool = options.load_balancer_pool;
-  out.ingress_exclusive_hosts = options.ingress_exclusive_hosts;
-  out.ingress_trusted_proxies = options.ingress_trusted_proxies;
-  out.scheduling_strategy = options.scheduling_strategy;
-  out.registries = options.registries;
-  out.devices = options.devices;
-  out.direct_routing = options.direct_routing;
-  out.pod_max_pids = options.pod_max_pids;
-  out.eviction_hard = options.eviction_hard;
-  out.strict = options.strict;
-  out.manifest_dir = options.manifest_dir;
-  out.backup_config = options.backup_config;
-  out.authentication_config = options.authentication_config;
-  out.ipv6_routed = options.ipv6_routed;
-  out.encryption_key_file = options.encryption_key_file;
-  out.test_api = options.test_api;
-  out.audit = options.audit;
-  out.lightweight_nodes = options.lightweight_nodes;
-  out.auto_complete = options.auto_complete;
-  out.pod_rules = options.pod_rules;
-  out.auto_advance = options.auto_advance;
-  if (options.auto_advance) out.clock = ClockKind::kVirtual;
-  out.verbosity = options.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
-  return out;
-}
 
 // How long a process that is told to end waits for its opening to end first.
 constexpr absl::Duration kPatience = absl::Seconds(10);
@@ -269,43 +225,25 @@ absl::Status Serve(ClusterOptions options, std::string kubeconfig, bool stop_pod
   return ended;
 }
 
-// Of --join: the token itself, or what the file after @ holds.
-absl::StatusOr<std::string> TokenOf(const std::string& join) {
-  if (join.empty() || join[0] != '@') return join;
-  std::ifstream file(join.substr(1));
-  std::string token;
-  if (std::getline(file, token)) return token;
-  return absl::NotFoundError(absl::StrCat("--join: cannot read a token from ", join.substr(1)));
-}
-
 }  // namespace
 
-absl::Status Dev(const DevOptions& options) {
-  ClusterOptions cluster = OptionsOf(options);
-  SKIFF_ASSIGN_OR_RETURN(cluster.runtime, RuntimeOf(options.runtime));
-  return Serve(std::move(cluster), options.kubeconfig, /*stop_pods=*/true);
+absl::Status Dev(const options::Settings& settings) {
+  SKIFF_ASSIGN_OR_RETURN(ClusterOptions cluster, options::ClusterOptionsOf(settings));
+  return Serve(std::move(cluster), settings.kubeconfig, /*stop_pods=*/true);
 }
 
-absl::Status Server(const ServerOptions& options) {
-  ClusterOptions cluster = OptionsOf(options.cluster);
-  SKIFF_ASSIGN_OR_RETURN(cluster.runtime, RuntimeOf(options.cluster.runtime));
+absl::Status Server(const options::Settings& settings) {
+  SKIFF_ASSIGN_OR_RETURN(ClusterOptions cluster, options::ClusterOptionsOf(settings));
   if (cluster.eviction_hard.empty() && cluster.runtime != RuntimeKind::kFake) {
     cluster.eviction_hard = DefaultServerEviction(cluster.data_dir);
   }
-  cluster.member.emplace();
-  cluster.member->name =
-      options.name.empty() ? skiff::server::DefaultServerName(cluster.data_dir) : options.name;
-  cluster.member->listen = options.peer_listen;
-  cluster.member->advertise = options.peer_advertise;
-  cluster.datastore = options.datastore;
-  SKIFF_ASSIGN_OR_RETURN(
-      cluster.datastore.compaction_interval,
-      ParseDurationFlag("--datastore-compaction-interval", options.compaction_interval));
-  if (!options.datastore.endpoints.empty() && options.peer_listen == ServerOptions().peer_listen) {
-    cluster.member->listen.clear();  // The address of the API is used.
+  MemberOptions member = cluster.member.value_or(MemberOptions());
+  if (member.name.empty()) member.name = skiff::server::DefaultServerName(cluster.data_dir);
+  if (!cluster.datastore.endpoints.empty() && member.listen == options::kDefaultPeerListen) {
+    member.listen.clear();  // The address of the API is used.
   }
-  SKIFF_ASSIGN_OR_RETURN(cluster.member->token, TokenOf(options.join));
-  return Serve(std::move(cluster), options.cluster.kubeconfig, /*stop_pods=*/false);
+  cluster.member = std::move(member);
+  return Serve(std::move(cluster), settings.kubeconfig, /*stop_pods=*/false);
 }
 
 }  // namespace skiff::cli

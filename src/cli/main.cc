@@ -16,6 +16,7 @@
 #include "cli/envtest.h"
 #include "cli/images.h"
 #include "cli/node.h"
+#include "cli/option_flags.h"
 #include "cli/recovery.h"
 #include "cli/reference.h"
 #include "cli/relocation_tables.h"
@@ -38,9 +39,6 @@ int Report(const absl::Status& status) {
 // Options that outlive the parsing: a command runs from its callback, while main() is parsing.
 struct Arguments {
   Common common;
-  skiff::cli::DevOptions dev;
-  skiff::cli::ServerOptions server;
-  skiff::cli::NodeCommandOptions node;
   std::string ttl = "24h";
   skiff::cli::GetOptions get;
   skiff::cli::LogsOptions logs;
@@ -98,161 +96,32 @@ CLI::App* AddClient(CLI::App& app, Arguments& args, const char* name, const char
   return command;
 }
 
-constexpr char kEvictionHelp[] = "Evict pods below these, as in memory.available<100Mi; or none";
 constexpr char kRegistriesHelp[] = "Registry mirrors, CAs and credentials, as k3s' registries.yaml";
 
-void AddMachineOptions(CLI::App* command, std::string* devices, bool* direct_routing, bool* strict,
-                       int64_t* pod_max_pids) {
-  command->add_option("--devices", *devices,
-                      "YAML file of extended resources and their device files");
-  command->add_flag("--direct-routing", *direct_routing,
-                    "Do not encapsulate pod traffic to nodes on the same link");
-  command->add_flag("--strict", *strict, "Reject pods that ask for what this host cannot provide");
-  command->add_option("--pod-max-pids", *pod_max_pids,
-                      "Processes and threads per pod; default: a quarter of the host's; -1: any");
+// Adds a command whose flags come from the table of options.
+void AddRole(CLI::App& app, Arguments& args, const char* name, const char* help,
+             skiff::options::Roles role, absl::Status (*run)(const skiff::options::Settings&)) {
+  CLI::App* command = app.add_subcommand(name, help);
+  command->callback([&args, role, run, read = skiff::cli::AddOptionFlags(command, role)] {
+    const auto settings = read();
+    // CLI11 cannot check this, because the configuration file may name the directory.
+    if (settings.ok() && role != skiff::options::kDev && settings->options.data_dir.empty()) {
+      throw CLI::RequiredError("--data-dir");
+    }
+    args.result = Report(settings.ok() ? run(*settings) : settings.status());
+  });
 }
 
-void AddKeyFile(CLI::App* command, skiff::cli::DevOptions* options) {
-  command->add_option("--encryption-key-file", options->encryption_key_file,
-                      "Keys that encrypt Secrets at rest, one per line; the first is for writing");
+void AddRoles(CLI::App& app, Arguments& args) {
+  AddRole(app, args, "dev", "Run a cluster in the foreground", skiff::options::kDev,
+          skiff::cli::Dev);
+  AddRole(app, args, "server", "Run one member of a control plane of several",
+          skiff::options::kServer, skiff::cli::Server);
+  AddRole(app, args, "node", "Run a worker that joins a cluster", skiff::options::kWorker,
+          skiff::cli::RunNode);
 }
 
-void AddAuditOptions(CLI::App* command, skiff::AuditOptions* options) {
-  const auto add = [command](const char* name, auto& value, const char* text) {
-    command->add_option(name, value, text)->group("Audit log");
-  };
-  add("--audit-policy-file", options->policy_file, "An audit.k8s.io/v1 Policy");
-  add("--audit-log-path", options->log_path, "The file that events are appended to");
-  add("--audit-log-maxsize", options->max_megabytes, "The MiB at which it is rotated; 0: never");
-  add("--audit-log-maxbackup", options->max_backups, "How many rotated files are kept");
-}
-
-void AddDatastoreOptions(CLI::App* command, skiff::DatastoreOptions* options) {
-  const auto add = [command](const char* name, auto& value, const char* text) {
-    return command->add_option(name, value, text)->group("etcd");
-  };
-  add("--datastore", options->endpoints, "Keep the objects in etcd: https://HOST:2379,...")
-      ->delimiter(',')
-      ->allow_extra_args(false);
-  add("--datastore-cafile", options->ca_file, "The file of etcd's CA certificate");
-  add("--datastore-certfile", options->cert_file, "The file of the client certificate");
-  add("--datastore-keyfile", options->key_file, "The file of its key");
-  add("--datastore-prefix", options->prefix, "The prefix of this cluster's keys");
-}
-
-void AddClusterOptions(CLI::App* command, skiff::cli::DevOptions* options) {
-  command->add_option("--nodes", options->nodes, "Nodes here; 0: the control plane only");
-  command->add_flag("--lightweight-nodes", options->lightweight_nodes,
-                    "With --runtime fake: allow up to 50000 nodes, which report less");
-  command->add_option("--listen", options->listen,
-                      "HOST:PORT of the API, with TLS; port 0 takes a free one; "
-                      "http://127.0.0.1:PORT without TLS");
-  command->add_option("--token-auth-file", options->token_auth_file,
-                      "Users known by a token: lines of TOKEN,USER,UID,\"GROUP,GROUP\"");
-  command->add_option("--kubeconfig", options->kubeconfig,
-                      "The kubeconfig to add the context `skiff` to; default: ~/.kube/skiff");
-  command->add_option("--runtime", options->runtime,
-                      "linux, process or fake: for pods that name none");
-  command->add_option("--registries", options->registries, kRegistriesHelp);
-  AddMachineOptions(command, &options->devices, &options->direct_routing, &options->strict,
-                    &options->pod_max_pids);
-  command->add_option("--scheduling-strategy", options->scheduling_strategy,
-                      "spread or binpack: for pods of the default scheduler (spread)");
-  command->add_option("--eviction-hard", options->eviction_hard, kEvictionHelp);
-  command->add_option(
-      "--cluster-cidr", options->cluster_cidr,
-      "Range of pod addresses: IPv4, IPv6 or both with a comma (a free 10.N.0.0/16)");
-  command->add_option("--service-cidr", options->service_cidr,
-                      "Range of ClusterIPs: IPv4, IPv6 or both with a comma (10.96.0.0/16)");
-  command->add_flag("--ipv6-routed", options->ipv6_routed,
-                    "Pods keep their IPv6 source address outside the cluster");
-  command->add_option("--service-node-port-range", options->service_node_port_range,
-                      "Range of node ports (30000-32767)");
-  command->add_option("--cluster-domain", options->cluster_domain,
-                      "DNS domain of Services and pods (cluster.local)");
-  command->add_option("--disable", options->disable,
-                      "Add-ons to switch off: ingress,load-balancer,metrics,network-policy");
-  command->add_option("--load-balancer-pool", options->load_balancer_pool,
-                      "Addresses of LoadBalancer Services, CIDR or FIRST-LAST (the nodes' own)");
-  command->add_flag("--ingress-exclusive-hosts", options->ingress_exclusive_hosts,
-                    "Give each Ingress host to the first namespace that uses it");
-  command->add_option("--ingress-trusted-proxies", options->ingress_trusted_proxies,
-                      "CIDR,... of load balancers whose X-Forwarded-* fields are accepted (none)");
-  command->add_option("--manifest-dir", options->manifest_dir,
-                      "Manifests and image archives to apply at the start and on change");
-  command->add_option("--backup-config", options->backup_config,
-                      "A YAML file with the schedule, retention and destination of backups");
-  command->add_option("--authentication-config", options->authentication_config,
-                      "An AuthenticationConfiguration file that names OIDC providers");
-  AddKeyFile(command, options);
-  AddAuditOptions(command, &options->audit);
-  command->add_flag("-v,--verbose", options->verbose, "Say more on standard error");
-}
-
-void AddDev(CLI::App& app, Arguments& args) {
-  CLI::App* dev = app.add_subcommand("dev", "Run a cluster in the foreground");
-  dev->add_flag("--test-api", args.dev.test_api, "Serve the test control API to administrators");
-  AddClusterOptions(dev, &args.dev);
-  dev->add_option("--data-dir", args.dev.data_dir, "Where everything is kept; none: in memory");
-  dev->add_flag("--auto-complete", args.dev.auto_complete,
-                "Simulated init containers, Jobs and hooks end by themselves");
-  dev->add_option("--pod-rules", args.dev.pod_rules,
-                  "A YAML file of rules for simulated pods, by image, label or owner");
-  dev->add_flag("--auto-advance", args.dev.auto_advance,
-                "With --runtime fake: use a virtual clock that skips what clients wait for");
-  dev->callback([&args] { args.result = Report(skiff::cli::Dev(args.dev)); });
-}
-
-void AddMemberOptions(CLI::App* command, skiff::cli::ServerOptions* options) {
-  command->add_option("--name", options->name, "The member's name among the others");
-  command->add_option("--peer-listen", options->peer_listen,
-                      "IP:PORT where it listens for the other members");
-  command->add_option("--peer-advertise", options->peer_advertise,
-                      "HOST:PORT where they reach it, if not there");
-}
-
-void AddServer(CLI::App& app, Arguments& args) {
-  CLI::App* server = app.add_subcommand("server", "Run one member of a control plane of several");
-  args.server.cluster.nodes = 0;
-  AddClusterOptions(server, &args.server.cluster);
-  AddMemberOptions(server, &args.server);
-  server->add_option("--data-dir", args.server.cluster.data_dir, "Where everything is kept")
-      ->required();
-  server->add_option("--join", args.server.join,
-                     "At its first start: what `skiff member add` printed, or @FILE");
-  AddDatastoreOptions(server, &args.server.datastore);
-  server
-      ->add_option("--datastore-compaction-interval", args.server.compaction_interval,
-                   "How often etcd's history is compacted; 0: never")
-      ->group("etcd");
-  server->callback([&args] { args.result = Report(skiff::cli::Server(args.server)); });
-}
-
-void AddWorkers(CLI::App& app, Arguments& args) {
-  CLI::App* node = app.add_subcommand("node", "Run a worker that joins a cluster");
-  skiff::cli::NodeCommandOptions& options = args.node;
-  node->add_option("--server", options.server, "https://HOST:PORT of any server");
-  node->add_option("--token", options.token, "What `skiff token create` printed, or @FILE");
-  node->add_option("--data-dir", options.data_dir, "For the node's key, images and pods")
-      ->required();
-  node->add_option("--name", options.name, "The Node's name; default: the host's");
-  node->add_option(
-      "--node-ip", options.node_ip,
-      "Where other machines reach this one; default: the address that reaches the server");
-  node->add_option("--label", options.labels, "KEY=VALUE for the Node; may be repeated")
-      ->delimiter(',');
-  node->add_option("--runtime", options.runtime, "For pods that name none")
-      ->check(CLI::IsMember({"linux", "process", "fake"}));
-  node->add_option("--registries", options.registries, kRegistriesHelp);
-  AddMachineOptions(node, &options.devices, &options.direct_routing, &options.strict,
-                    &options.pod_max_pids);
-  node->add_option("--eviction-hard", options.eviction_hard, kEvictionHelp);
-  node->add_option("--certificate-lifetime", options.certificate_lifetime,
-                   "Of the node's certificates, which renew themselves");
-  node->add_flag("--stop-pods", options.stop_pods, "Remove the pods and their network on exit");
-  node->add_flag("-v,--verbose", options.verbose, "Log more on standard error");
-  node->callback([&args] { args.result = Report(skiff::cli::RunNode(args.node)); });
-
+void AddTokens(CLI::App& app, Arguments& args) {
   CLI::App* token = app.add_subcommand("token", "Tokens with which workers join");
   token->require_subcommand(1);
   CLI::App* create = token->add_subcommand("create", "Print a new token");
@@ -309,24 +178,32 @@ void AddSnapshots(CLI::App& app, Arguments& args) {
                    "The cluster's directory; default: the running one's");
   save->add_option("file", args.file, "Where to; replaced if it is there")->required();
   save->add_flag("--offline", args.offline, "No process has the directory open");
-  AddKeyFile(save, &args.server.cluster);
-  save->callback([&args] {
-    args.result = Report(skiff::cli::SnapshotSave(args.data_dir, args.file, args.offline,
-                                                  args.server.cluster.encryption_key_file));
+  save->callback([&args, read = skiff::cli::AddServerFlags(save, {"encryption_key_file"})] {
+    const auto given = read();
+    args.result =
+        Report(given.ok() ? skiff::cli::SnapshotSave(args.data_dir, args.file, args.offline,
+                                                     given->options.encryption_key_file)
+                          : given.status());
   });
   CLI::App* restore = snapshot->add_subcommand("restore", "Begin a new cluster with one");
   restore->add_option("--data-dir", args.data_dir, "Of the new cluster: made");
-  AddDatastoreOptions(restore, &args.server.datastore);
-  AddKeyFile(restore, &args.server.cluster);
-  AddMemberOptions(restore, &args.server);
+  const skiff::cli::ReadSettings read = skiff::cli::AddServerFlags(
+      restore, {"datastore.endpoints", "datastore.ca_file", "datastore.cert_file",
+                "datastore.key_file", "datastore.prefix", "encryption_key_file", "member.name",
+                "member.listen", "member.advertise"});
   restore->add_option("file", args.file, "What `skiff snapshot save` made")->required();
   restore->add_flag("--replace")
       ->description("Replace the store of a used data directory; keep its volumes, pods and CA");
-  restore->callback([&args, restore] {
-    args.result = Report(restore->count("--replace") == 0
-                             ? skiff::cli::SnapshotRestore(args.file, args.data_dir, args.server)
-                             : skiff::cli::SnapshotReplace(args.file, args.data_dir, args.server,
-                                                           restore->count("--peer-listen") > 0));
+  restore->callback([&args, restore, read] {
+    const auto given = read();
+    if (!given.ok()) {
+      args.result = Report(given.status());
+    } else if (restore->count("--replace") == 0) {
+      args.result = Report(skiff::cli::SnapshotRestore(args.file, args.data_dir, given->options));
+    } else {
+      args.result = Report(skiff::cli::SnapshotReplace(args.file, args.data_dir, given->options,
+                                                       restore->count("--peer-listen") > 0));
+    }
   });
 }
 
@@ -629,9 +506,8 @@ int main(int argc, char** argv) {
   CLI::App app{"Skiff: Kubernetes as a library, and this program around it.", "skiff"};
   app.require_subcommand(1);
   Arguments args;
-  AddDev(app, args);
-  AddServer(app, args);
-  AddWorkers(app, args);
+  AddRoles(app, args);
+  AddTokens(app, args);
   AddMembers(app, args);
   AddSnapshots(app, args);
   skiff::cli::AddBackupCommands(app, [&args](const auto& status) { args.result = Report(status); });

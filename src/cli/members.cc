@@ -14,6 +14,7 @@
 #include "cli/api_client.h"
 #include "cli/commands.h"
 #include "cli/running_cluster.h"
+#include "options/command_settings.h"
 #include "skiff/cluster.h"
 
 namespace skiff::cli {
@@ -116,12 +117,12 @@ absl::Status SnapshotSave(const std::string& data_dir, const std::string& file, 
 }
 
 absl::Status SnapshotRestore(const std::string& file, const std::string& data_dir,
-                             const ServerOptions& options) {
+                             const ClusterOptions& options) {
+  const MemberOptions given = options.member.value_or(MemberOptions());
   std::optional<MemberOptions> member;
-  if (!options.name.empty()) {
-    member = MemberOptions{options.name, options.peer_listen, options.peer_advertise, ""};
-  } else if (options.peer_listen != ServerOptions().peer_listen ||
-             !options.peer_advertise.empty()) {
+  if (!given.name.empty()) {
+    member = given;
+  } else if (given.listen != options::kDefaultPeerListen || !given.advertise.empty()) {
     return absl::InvalidArgumentError("--peer-listen and --peer-advertise need --name");
   }
   const bool into_etcd = !options.datastore.endpoints.empty();
@@ -131,7 +132,7 @@ absl::Status SnapshotRestore(const std::string& file, const std::string& data_di
   const ClusterOptions target = {.data_dir = data_dir,
                                  .member = member,
                                  .datastore = options.datastore,
-                                 .encryption_key_file = options.cluster.encryption_key_file};
+                                 .encryption_key_file = options.encryption_key_file};
   SKIFF_ASSIGN_OR_RETURN(const SnapshotInfo restored, Cluster::RestoreSnapshotWith(target, file));
   std::cout << "restored " << restored.objects << " objects at revision " << restored.revision
             << " into " << (into_etcd ? "etcd" : data_dir) << "\n";

@@ -7,10 +7,8 @@
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
-#include <fstream>
 #include <iostream>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "api/time.h"
@@ -19,6 +17,8 @@
 #include "cli/running_cluster.h"
 #include "cli/service_notifier.h"
 #include "cli/stop_pods.h"
+#include "options/command_settings.h"
+#include "options/settings.h"
 #include "skiff/worker.h"
 
 namespace skiff::cli {
@@ -34,47 +34,10 @@ absl::StatusOr<absl::Duration> PositiveDuration(const char* flag, const std::str
       absl::StrCat(flag, ": \"", text, "\" is not a positive duration such as 90s, 15m or 24h"));
 }
 
-absl::StatusOr<std::string> ReadToken(const std::string& argument) {
-  std::string token = argument;
-  if (argument.starts_with('@') && !(std::ifstream(argument.substr(1)) >> token)) {
-    return absl::NotFoundError("--token: cannot read a token from " + argument.substr(1));
-  }
-  return std::string(absl::StripAsciiWhitespace(token));
-}
-
-absl::StatusOr<WorkerOptions> WorkerOptionsOf(const NodeCommandOptions& given) {
-  WorkerOptions out;
-  out.server = given.server;
-  SKIFF_ASSIGN_OR_RETURN(out.token, ReadToken(given.token));
-  out.data_dir = given.data_dir;
-  out.name = given.name;
-  out.node_ip = given.node_ip;
-  out.registries = given.registries;
-  out.devices = given.devices;
-  out.direct_routing = given.direct_routing;
-  out.pod_max_pids = given.pod_max_pids;
-  out.eviction_hard = given.eviction_hard;
-  out.strict = given.strict;
-  for (const std::string& label : given.labels) {
-    const size_t equals = label.find('=');
-    if (equals == std::string::npos) {
-      return absl::InvalidArgumentError(absl::StrCat("--label: \"", label, "\" is not KEY=VALUE"));
-    }
-    out.labels[label.substr(0, equals)] = label.substr(equals + 1);
-  }
-  out.runtime = given.runtime == "fake"      ? RuntimeKind::kFake
-                : given.runtime == "process" ? RuntimeKind::kProcess
-                                             : RuntimeKind::kLinux;
-  SKIFF_ASSIGN_OR_RETURN(out.certificate_lifetime,
-                         PositiveDuration("--certificate-lifetime", given.certificate_lifetime));
-  out.verbosity = given.verbose ? LogVerbosity::kInfo : LogVerbosity::kWarning;
-  return out;
-}
-
 }  // namespace
 
-absl::Status RunNode(const NodeCommandOptions& options) {
-  SKIFF_ASSIGN_OR_RETURN(WorkerOptions worker_options, WorkerOptionsOf(options));
+absl::Status RunNode(const options::Settings& settings) {
+  SKIFF_ASSIGN_OR_RETURN(WorkerOptions worker_options, options::WorkerOptionsOf(settings));
   // Blocked before any thread starts, so that only sigwait receives them.
   sigset_t signals;
   sigemptyset(&signals);
@@ -107,10 +70,10 @@ absl::Status RunNode(const NodeCommandOptions& options) {
   notifier.Ready("Running as node " + (*worker)->name());
   while (received == SIGUSR1) sigwait(&signals, &received);
   notifier.Stopping();
-  if (options.stop_pods) {
+  if (settings.stop_pods) {
     StopPodsUntilSignal([&worker](absl::Duration time) { return (*worker)->StopPods(time); });
   }
-  return (*worker)->Close(options.stop_pods);
+  return (*worker)->Close(settings.stop_pods);
 }
 
 absl::Status TokenCreate(const std::string& data_dir, const std::string& ttl) {
@@ -135,7 +98,7 @@ absl::Status TokenList(const std::string& data_dir) {
 
 absl::Status TokenRevoke(const std::string& data_dir, const std::string& token) {
   SKIFF_ASSIGN_OR_RETURN(const std::string dir, FindDataDir(data_dir));
-  SKIFF_ASSIGN_OR_RETURN(const std::string text, ReadToken(token));
+  SKIFF_ASSIGN_OR_RETURN(const std::string text, options::ReadToken(token));
   SKIFF_RETURN_IF_ERROR(RevokeJoinToken(dir, text));
   std::cout << "join token revoked\n";
   return absl::OkStatus();

@@ -60,15 +60,14 @@ void AddRecoveryCommands(CLI::App& app, const std::function<void(const absl::Sta
 }
 
 absl::Status SnapshotReplace(const std::string& file, const std::string& data_dir,
-                             const ServerOptions& options, bool has_peer_listen) {
+                             const ClusterOptions& options, bool has_peer_listen) {
   if (data_dir.empty() || !options.datastore.endpoints.empty()) {
     return absl::InvalidArgumentError("--replace needs --data-dir, and cannot restore into etcd");
   }
   SKIFF_ASSIGN_OR_RETURN(const StoppedDataDir dir, StoppedDataDir::Lock(data_dir));
-  SKIFF_ASSIGN_OR_RETURN(
-      const StoppedDataDir::Replaced replaced,
-      dir.Restore(file, {options.name, has_peer_listen ? options.peer_listen : "",
-                         options.peer_advertise, ""}));
+  MemberOptions member = options.member.value_or(MemberOptions());
+  if (!has_peer_listen) member.listen.clear();
+  SKIFF_ASSIGN_OR_RETURN(const StoppedDataDir::Replaced replaced, dir.Restore(file, member));
   std::cout << "restored " << replaced.snapshot.objects << " objects at revision "
             << replaced.snapshot.revision << " into " << data_dir << "\n";
   if (!replaced.old_files.empty()) {

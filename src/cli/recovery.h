@@ -19,6 +19,6 @@ void AddRecoveryCommands(CLI::App& app, const std::function<void(const absl::Sta
 
 // As SnapshotRestore, for a data directory that has been in use.
 absl::Status SnapshotReplace(const std::string& file, const std::string& data_dir,
-                             const ServerOptions& options, bool has_peer_listen);
+                             const ClusterOptions& options, bool has_peer_listen);
 
 }  // namespace skiff::cli

@@ -11,6 +11,7 @@ BELOW = {
     "raft": "base",
     "http": "base",
     "config": "api base",
+    "options": "config api base",
     "grpc": "http base",
     "runtime": "http base",
     "store": "grpc raft api http base",
@@ -35,8 +36,8 @@ BELOW["operations"] = "server config " + BELOW["server"]
 BELOW["harness"] = "server extensions " + BELOW["server"]
 BELOW["cluster"] = "harness operations " + BELOW["harness"]
 BELOW["cli"] = ("cluster harness operations server worker sdk datadir dashboard client api http "
-                "base")
-BELOW["capi"] = "cluster harness server sdk api base"
+                "options base")
+BELOW["capi"] = "cluster options harness server sdk api base"
 BELOW = {room: set(rooms.split()) | {room} for room, rooms in BELOW.items()}
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 

@@ -23,6 +23,7 @@ from ._backend import Object, Stream
 from ._library import Deadline
 from ._manifests import command_words
 from ._operations import Operations
+from ._options import arguments
 from ._run import Content
 from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from .aio_sandbox import Command, OpeningSandbox, Sandbox
@@ -348,10 +349,8 @@ class Cluster(Client):
                  manifest_dir: str | os.PathLike[str] | None = None,
                  backup_config: str | os.PathLike[str] | None = None,
                  authentication_config: str | os.PathLike[str] | None = None,
-                 ipv6_routed: bool = False) -> None:
-        options = {name: value for name, value in locals().items()
-                   if name not in ("self", "__class__")}
-        super().__init__(functools.partial(cluster.Cluster, **options))
+                 ipv6_routed: bool = False, **options: Any) -> None:
+        super().__init__(functools.partial(cluster.Cluster, **arguments(locals())))
 
     async def close(self, stop_pods: bool = True, timeout: float | None = None) -> None:
         """As skiff.Cluster.close. Cancelling the call, as Ctrl-C does, kills the pods."""

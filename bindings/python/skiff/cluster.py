@@ -10,20 +10,19 @@ import warnings
 import weakref
 from typing import Any, Iterable, List
 
-from . import _shutdown, errors, extend, scheduling
-from ._arguments import number as _number
+from . import _options, _shutdown, errors, extend, scheduling
 from ._arguments import text as _text
 from ._embedded import Embedded
 from ._library import Deadline, Handle, lib, run_apart, take
 from ._log import LogForwarder
 from .backups import Backups
-from .harness import set_options
+from .harness import check_options
 from .images import ImageInfo
 from .limitations import HostLimitation, Limitations
-from .members import Member, Members, set_member
+from .members import Member, Members, check_member
 from .results import ContainerResult as ContainerResult
 from .results import JobResult as JobResult
-from .server_options import Audit, Datastore, set_server_options
+from .server_options import Audit, Datastore, checked_datastore
 from .users import UserClient
 
 
@@ -34,18 +33,14 @@ def check_host() -> list[dict[str, Any]]:
     return json.loads(take(out))
 
 
-def _path(path: str | os.PathLike[str] | None) -> bytes | None:
-    return _text(None if path is None else os.fsencode(path))
-
-
-def _virtual_environment() -> dict[str, str]:
+def _virtual_environment() -> dict[str, bytes]:
     """Returns the variables that activate this interpreter's virtual environment, if it has one."""
     if sys.prefix == sys.base_prefix:
         return {}
     programs, path = os.path.join(sys.prefix, "bin"), os.environ.get("PATH", os.defpath)
     if path.split(os.pathsep)[0] != programs:
         path = programs + os.pathsep + path
-    return {"VIRTUAL_ENV": sys.prefix, "PATH": path}
+    return {"VIRTUAL_ENV": os.fsencode(sys.prefix), "PATH": os.fsencode(path)}
 
 
 def _abandon(handle: Handle, callbacks: List[Any], in_memory: bool) -> None:
@@ -118,6 +113,8 @@ class Cluster(Members, Backups, Embedded):
 
     test_api: turns on test_request, and with listen the same routes over HTTP for administrators.
 
+    Every other option of docs/options.md is a keyword too, such as token_auth_file.
+
     Any thread may call, any number at once; the interpreter's lock is not held meanwhile, and waits
     heed Ctrl-C. A timeout is in seconds, None being for ever; when it has passed, TimeoutError says
     what the object is like instead. Failures are SkiffErrors, one class a code.
@@ -150,63 +147,26 @@ class Cluster(Members, Backups, Embedded):
                  manifest_dir: str | os.PathLike[str] | None = None,
                  backup_config: str | os.PathLike[str] | None = None,
                  authentication_config: str | os.PathLike[str] | None = None,
-                 ipv6_routed: bool = False):
+                 ipv6_routed: bool = False, **options: Any):
+        values = _options.arguments(locals())
+        for name in ("controllers", "admission", "runtimes", "schedulers"):
+            del values[name]
         runtimes = list(runtimes)
         if isinstance(runtime, extend.Runtime):
             if runtime not in runtimes:
                 runtimes.append(runtime)
-            runtime = runtime.name
-        texts = [_path(data_dir), _text(runtime), _text(listen)]
-        numbers = [_number(nodes, 32), _number(verbosity, 32)]
+            values["runtime"] = runtime = runtime.name
+        check_member(member)
+        check_options(seed, controllers_off)
+        values["datastore"] = checked_datastore(datastore)
+        values["process_env"] = {**_virtual_environment(), **(values.get("process_env") or {})}
         pointer, error = ctypes.c_void_p(), ctypes.c_void_p()
-        options = ctypes.c_void_p(lib.skiff_options_new())
-        if not options.value:
-            raise MemoryError
-        lib.skiff_options_set_data_dir(options, texts[0])
-        lib.skiff_options_set_runtime(options, texts[1])
-        lib.skiff_options_set_listen(options, texts[2])
-        lib.skiff_options_set_nodes(options, numbers[0])
-        lib.skiff_options_set_verbosity(options, numbers[1])
-        try:
-            lib.skiff_options_set_cluster_cidr(options, _text(cluster_cidr))
-            lib.skiff_options_set_service_cidr(options, _text(service_cidr))
-            lib.skiff_options_set_service_node_port_range(options, _text(service_node_port_range))
-            lib.skiff_options_set_cluster_domain(options, _text(cluster_domain))
-            lib.skiff_options_set_disable(
-                options, _text(disable if isinstance(disable, str) else ",".join(disable)))
-            lib.skiff_options_set_load_balancer_pool(options, _text(load_balancer_pool))
-            lib.skiff_options_set_ingress_exclusive_hosts(options, int(ingress_exclusive_hosts))
-            lib.skiff_options_set_ingress_trusted_proxies(
-                options, _text(ingress_trusted_proxies if isinstance(ingress_trusted_proxies, str)
-                               else ",".join(ingress_trusted_proxies)))
-            lib.skiff_options_set_registries(options, _path(registries))
-            lib.skiff_options_set_devices(options, _path(devices))
-            lib.skiff_options_set_direct_routing(options, int(direct_routing))
-            lib.skiff_options_set_eviction_hard(options, _text(eviction_hard))
-            for name, value in _virtual_environment().items():
-                lib.skiff_options_set_process_env(options, name.encode(), os.fsencode(value))
-            lib.skiff_options_set_lightweight_nodes(options, int(lightweight_nodes))
-            lib.skiff_options_set_strict(options, int(strict))
-            lib.skiff_options_set_pod_max_pids(options, pod_max_pids)
-            lib.skiff_options_set_auto_complete(options, int(auto_complete))
-            lib.skiff_options_set_pod_rules(options, _path(pod_rules))
-            lib.skiff_options_set_auto_advance(options, int(auto_advance))
-            lib.skiff_options_set_manifest_dir(options, _path(manifest_dir))
-            lib.skiff_options_set_backup_config(options, _path(backup_config))
-            lib.skiff_options_set_authentication_config(options, _path(authentication_config))
-            lib.skiff_options_set_ipv6_routed(options, int(ipv6_routed))
-            set_member(options, member)
-            lib.skiff_options_set_test_api(options, int(test_api))
-            set_server_options(options, datastore, encryption_key_file, audit)
-            set_options(options, clock, seed, permute_order, controllers_off, members)
-            callbacks = extend.add(options, controllers, admission, runtimes)
-            scheduling.add(options, schedulers, callbacks)
-            lib.skiff_options_set_scheduling_strategy(options, _text(scheduling_strategy))
+        with _options.options_of(_options.CLUSTER, values) as settings:
+            callbacks = extend.add(settings, controllers, admission, runtimes)
+            scheduling.add(settings, schedulers, callbacks)
             log = LogForwarder()
-            code = log.open(lib.skiff_cluster_open, options, ctypes.byref(pointer),
+            code = log.open(lib.skiff_cluster_open, settings, ctypes.byref(pointer),
                             ctypes.byref(error))
-        finally:
-            lib.skiff_options_free(ctypes.byref(options))
         errors.check(code, error)
         self._url = lib.skiff_cluster_url(pointer).decode()
         self._kubeconfig = lib.skiff_cluster_kubeconfig(pointer).decode()

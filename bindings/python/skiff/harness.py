@@ -35,18 +35,11 @@ def _ms(seconds: float) -> int:
     return number(seconds * 1000, 64) if abs(seconds) < 1e15 else number(seconds, 64)
 
 
-def set_options(options: ctypes.c_void_p, clock: str, seed: int | None, permute_order: bool,
-                controllers_off: Iterable[str], members: int) -> None:
+def check_options(seed: int | None, controllers_off: Iterable[str]) -> None:
     if isinstance(controllers_off, str):
         raise TypeError("controllers_off: want several names, not one string")
-    lib.skiff_options_set_clock(options, text(clock))
-    if seed is not None:
-        if not 0 <= seed < 1 << 64:
-            raise ValueError("a seed is from 0 to 2**64 - 1")
-        lib.skiff_options_set_seed(options, seed)
-    lib.skiff_options_set_members(options, number(members, 32))
-    lib.skiff_options_set_permute_order(options, int(permute_order))
-    lib.skiff_options_set_controllers_off(options, text(",".join(controllers_off)))
+    if seed is not None and not 0 <= seed < 1 << 64:
+        raise ValueError("a seed is from 0 to 2**64 - 1")
 
 
 class Harness(Objects):

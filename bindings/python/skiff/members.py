@@ -1,18 +1,18 @@
 """Control planes of several members, and snapshots in files."""
 from __future__ import annotations
 
-import contextlib
 import ctypes
 import json
 import os
 from dataclasses import dataclass
-from typing import Any, Dict, Iterator, List
+from typing import Any, Dict, List
 
 from . import errors
 from ._arguments import text
 from ._library import lib, take
+from ._options import CLUSTER, options_of
 from .objects import Objects
-from .server_options import Datastore, path_text, set_server_options
+from .server_options import Datastore, checked_datastore, path_text
 
 
 @dataclass(frozen=True)
@@ -44,15 +44,13 @@ class MemberInfo:
     behind: int
 
 
-def set_member(options: ctypes.c_void_p, member: Member | None) -> None:
+def check_member(member: Member | None) -> None:
     if member is None:
         return
     if not isinstance(member, Member):
         raise TypeError(f"member: want a Member, not {type(member).__name__}")
     if not member.name:
         raise ValueError("member: it has no name")
-    lib.skiff_options_set_member(options, text(member.name), text(member.listen),
-                                 text(member.advertise), text(member.token))
 
 
 class Members(Objects):
@@ -94,25 +92,13 @@ class Members(Objects):
         return self._ask(lib.skiff_snapshot_save, text(os.fsencode(path)))
 
 
-@contextlib.contextmanager
-def _options_for(data_dir: str | os.PathLike[str] | None) -> Iterator[ctypes.c_void_p]:
-    options = ctypes.c_void_p(lib.skiff_options_new())
-    if not options.value:
-        raise MemoryError
-    try:
-        lib.skiff_options_set_data_dir(options, path_text(data_dir))
-        yield options
-    finally:
-        lib.skiff_options_free(ctypes.byref(options))
-
-
 def save_offline(data_dir: str | os.PathLike[str], path: str | os.PathLike[str],
                  encryption_key_file: str | os.PathLike[str] | None = None) -> Dict[str, int]:
     """A snapshot of a data directory that no process has open: of a member whose majority is lost,
     all that it knows, acknowledged or not."""
     out, error = ctypes.c_void_p(), ctypes.c_void_p()
-    with _options_for(data_dir) as options:
-        set_server_options(options, None, encryption_key_file, None)
+    values = {"data_dir": data_dir, "encryption_key_file": encryption_key_file}
+    with options_of(CLUSTER, values) as options:
         code = lib.skiff_snapshot_save_offline_with(options, path_text(path), ctypes.byref(out),
                                                     ctypes.byref(error))
     errors.check(code, error)
@@ -126,9 +112,10 @@ def restore_snapshot(path: str | os.PathLike[str], data_dir: str | os.PathLike[s
     first of a control plane of several. With `datastore`, the cluster is made in etcd instead.
     DataLossError: the file is damaged, and where."""
     out, error = ctypes.c_void_p(), ctypes.c_void_p()
-    with _options_for(data_dir) as options:
-        set_member(options, member)
-        set_server_options(options, datastore, encryption_key_file, None)
+    check_member(member)
+    values = {"data_dir": data_dir, "member": member, "datastore": checked_datastore(datastore),
+              "encryption_key_file": encryption_key_file}
+    with options_of(CLUSTER, values) as options:
         code = lib.skiff_snapshot_restore(path_text(path), options, ctypes.byref(out),
                                           ctypes.byref(error))
     errors.check(code, error)

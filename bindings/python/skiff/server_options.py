@@ -1,13 +1,11 @@
 """Options for etcd as the store, for encryption at rest, and for the audit log."""
 from __future__ import annotations
 
-import ctypes
 import os
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from ._arguments import number, text
-from ._library import lib
+from ._arguments import text
 
 
 @dataclass(frozen=True)
@@ -38,20 +36,12 @@ def path_text(path: str | os.PathLike[str] | None) -> bytes | None:
     return text(None if path is None else os.fsencode(path))
 
 
-def set_server_options(options: ctypes.c_void_p, datastore: Datastore | None,
-                       encryption_key_file: str | os.PathLike[str] | None,
-                       audit: Audit | None) -> None:
-    lib.skiff_options_set_encryption_key_file(options, path_text(encryption_key_file))
-    if datastore is not None:
-        urls = datastore.endpoints
-        if not urls:
-            raise ValueError("datastore: it has no endpoint")
-        lib.skiff_options_set_datastore(
-            options, text(urls if isinstance(urls, str) else ",".join(urls)),
-            path_text(datastore.ca_file), path_text(datastore.cert_file),
-            path_text(datastore.key_file), text(datastore.prefix),
-            number(round(datastore.compaction_interval * 1000), 64))
-    if audit is not None:
-        lib.skiff_options_set_audit(
-            options, path_text(audit.policy_file), path_text(audit.log_path),
-            number(audit.max_megabytes, 32), number(audit.max_backups, 32))
+def checked_datastore(datastore: Datastore | None) -> Datastore | None:
+    """A negative compaction interval means the default, as in skiff_options_set_datastore."""
+    if datastore is None:
+        return None
+    if not datastore.endpoints:
+        raise ValueError("datastore: it has no endpoint")
+    if datastore.compaction_interval < 0:
+        return replace(datastore, compaction_interval=Datastore.compaction_interval)
+    return datastore

@@ -7,8 +7,9 @@ import os
 import weakref
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
-from . import _shutdown, errors
+from . import _options, _shutdown, errors
 from ._arguments import number, text
 from ._library import Deadline, Handle, lib, take
 from ._log import LogForwarder
@@ -63,7 +64,8 @@ class Worker:
     create_join_token) are needed for the first join. name defaults to the host's, and node_ip to
     the address that reaches the server. runtime is "linux", "process" or "fake". verbosity sets the
     log lines on standard error, from 0 (none) to 4. registries, devices, direct_routing,
-    eviction_hard, strict and pod_max_pids are as for Cluster.
+    eviction_hard, strict and pod_max_pids are as for Cluster. Every other option of a worker in
+    docs/options.md is a keyword too, such as certificate_lifetime.
     """
 
     def __init__(self, data_dir: str | os.PathLike[str], server: str | None = None,
@@ -72,32 +74,13 @@ class Worker:
                  registries: str | os.PathLike[str] | None = None, verbosity: int = 0,
                  devices: str | os.PathLike[str] | None = None,
                  direct_routing: bool = False, eviction_hard: str | None = None,
-                 strict: bool = False, pod_max_pids: int = 0) -> None:
+                 strict: bool = False, pod_max_pids: int = 0, **options: Any) -> None:
+        values = _options.arguments(locals())
         pointer, error = ctypes.c_void_p(), ctypes.c_void_p()
-        options = ctypes.c_void_p(lib.skiff_options_new())
-        if not options.value:
-            raise MemoryError
-        try:
-            lib.skiff_options_set_data_dir(options, text(os.fsencode(data_dir)))
-            lib.skiff_options_set_join(options, text(server), text(token))
-            lib.skiff_options_set_node(options, text(name), text(node_ip))
-            for key, value in (labels or {}).items():
-                lib.skiff_options_add_node_label(options, text(key), text(value))
-            lib.skiff_options_set_runtime(options, text(runtime))
-            if registries is not None:
-                lib.skiff_options_set_registries(options, text(os.fsencode(registries)))
-            if devices is not None:
-                lib.skiff_options_set_devices(options, text(os.fsencode(devices)))
-            lib.skiff_options_set_direct_routing(options, int(direct_routing))
-            lib.skiff_options_set_eviction_hard(options, text(eviction_hard))
-            lib.skiff_options_set_strict(options, int(strict))
-            lib.skiff_options_set_pod_max_pids(options, pod_max_pids)
-            lib.skiff_options_set_verbosity(options, number(verbosity, 32))
+        with _options.options_of(_options.WORKER, values) as settings:
             log = LogForwarder()
-            code = log.open(lib.skiff_worker_open, options, ctypes.byref(pointer),
+            code = log.open(lib.skiff_worker_open, settings, ctypes.byref(pointer),
                             ctypes.byref(error))
-        finally:
-            lib.skiff_options_free(ctypes.byref(options))
         errors.check(code, error)
         self.name: str = lib.skiff_worker_name(pointer).decode()
         self.node_ip: str = lib.skiff_worker_node_ip(pointer).decode()
