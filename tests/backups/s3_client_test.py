@@ -25,7 +25,7 @@ class S3ClientTest(HomeTest):
             "endpoint": f"http://{self.s3.address}", "bucket": "b", "partSizeMiB": 5, **fields}}))
 
     def start(self):
-        self.home.dev("--data-dir", "data", "--backup-config", "backup.yaml")
+        return self.home.dev("--data-dir", "data", "--backup-config", "backup.yaml")
 
     def test_temporary_failures_are_retried(self):
         self.start()
@@ -73,8 +73,11 @@ class S3ClientTest(HomeTest):
         self.assertEqual(self.s3.operations, ["list", "list"])
 
     def test_other_objects_are_not_listed(self):
-        self.start()
+        server = self.start()
         self.home.ok(*CREATE)
+        # The server lists the bucket soon after its start, and those requests would be counted.
+        server.terminate()
+        server.wait()
         for pattern in "photos/{}.jpg", "0-{}.jpg", "user-{}/photo.jpg":
             self.s3.objects.update({pattern.format(number): b"" for number in range(20_000)})
             self.s3.operations.clear()
