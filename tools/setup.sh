@@ -7,6 +7,7 @@
 # The targets `skiff` and `libskiff` need only tools/packages/product.txt. Any other target also
 # gets the test tools and benchmark baselines of tools/packages/tests*.txt, except `wheel`, `dist`,
 # `release` and their checks, which get the packaging tools. `stock_host` gets both, and QEMU.
+# `site` gets the product's packages, Sphinx and Doxygen.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -15,6 +16,7 @@ product_only=$(($# > 0))
 for target in "$@"; do
   case $target in
     skiff | libskiff) ;;
+    site) lists="$lists site" ;;
     wheel) lists="$lists wheel" ;;
     dist) lists="$lists wheel dist" ;;
     dist_check | dist_host_check) lists="$lists wheel dist dist-check" ;;
