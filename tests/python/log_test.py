@@ -1,4 +1,4 @@
-"""A cluster's log goes to the logger "skiff", if the program has configured logging."""
+"""A cluster's log goes to the logger "libskiff", if the program has configured logging."""
 import logging
 import pathlib
 import signal
@@ -16,7 +16,8 @@ def forwarders():
 
 class LogTest(unittest.TestCase):
     def test_records_have_a_level_and_a_component(self):
-        with tempfile.TemporaryDirectory() as directory, self.assertLogs("skiff", "WARNING") as log:
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        with self.assertLogs("libskiff", "WARNING") as log, self.assertNoLogs("skiff"):
             pathlib.Path(directory, "broken.yaml").write_text("{")
             with skiff.Cluster(runtime="fake", manifest_dir=directory):
                 [thread] = forwarders()
@@ -26,7 +27,7 @@ class LogTest(unittest.TestCase):
                        if "broken.yaml" in record.getMessage()])
 
     def test_a_failed_open_leaves_no_thread(self):
-        with self.assertNoLogs("skiff"), self.assertRaises(skiff.InvalidError):
+        with self.assertNoLogs("libskiff"), self.assertRaises(skiff.InvalidError):
             skiff.Cluster(runtime="fake", nodes=-1)
         for thread in forwarders():
             thread.join(60)

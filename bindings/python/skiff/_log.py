@@ -1,4 +1,7 @@
-"""Forwards the log of a cluster or a worker to the logger "skiff".
+"""Forwards the log of a cluster or a worker to the logger "libskiff".
+
+It is not below "skiff", whose handlers get only the package's own records, such as the exceptions
+of callbacks. The library logs those failures as well.
 
 The library's threads never enter the interpreter: they fill a queue in C, which a Python thread
 empties. They therefore cannot wait for the GIL or a handler's lock during a fork or at exit.
@@ -21,7 +24,7 @@ _FLUSH_SECONDS = 2
 
 def _configured_logger() -> logging.Logger | None:
     """Returns the logger if the program has a handler for it. Otherwise no thread is needed."""
-    logger = logging.getLogger("skiff")
+    logger = logging.getLogger("libskiff")
     current: logging.Logger | None = logger
     while current is not None:
         if any(not isinstance(handler, logging.NullHandler) for handler in current.handlers):
