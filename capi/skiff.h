@@ -867,10 +867,10 @@ typedef enum skiff_job_flag {
 /* Waits for the Jobs in `names`, which ends with NULL; a repeated name counts once. `flags` is a
  * sum of skiff_job_flag. There is an item for each Job, as it ends. Its JSON is that of
  * skiff_job_result, with "name". Its outputs are LOG, STDOUT and STDERR, which are empty without
- * SKIFF_JOB_READ_LOG, and a FILE or FILE_ERROR for each file. STDOUT and STDERR are absent if the
- * cluster turns out not to keep them apart, as another Kubernetes does not. NOT_FOUND: a Job does
- * not exist, or was deleted before it ended. TIMEOUT: the message names the Jobs that are left,
- * which continue, and the causes. INVALID: an unknown flag. */
+ * SKIFF_JOB_READ_LOG, and a FILE or FILE_ERROR for each file. With either READ flag, STDOUT
+ * and STDERR are absent on another Kubernetes, which does not keep them apart. NOT_FOUND: a Job
+ * does not exist, or was deleted before it ended. TIMEOUT: the message names the Jobs that are
+ * left, which continue, and the causes. INVALID: an unknown flag. */
 SKIFF_API skiff_code skiff_job_wait_open(skiff_cluster* cluster, const char* name_space,
                                          const char* const* names, int flags, int64_t timeout_ms,
                                          skiff_operation** operation, skiff_error** error);

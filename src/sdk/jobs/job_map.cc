@@ -111,7 +111,8 @@ absl::StatusOr<MapOperation::Result> MapOperation::Step() {
       ready_[index] = {index, item.status(), std::string(item.status().message())};
       return item.status();
     }
-    ready_[item->index] = *std::move(item);
+    const size_t index = item->index;
+    ready_[index] = *std::move(item);
     if (std::optional<MapItem> next = TakeReady()) return Result::Of(*std::move(next));
     return Result::Pending(absl::ZeroDuration());
   }
