@@ -1,7 +1,10 @@
+#include <atomic>
+
 #include "base/status.h"
 #include "capi/event_queue.h"
 #include "capi/internal.h"
 #include "sdk/images/image_definition.h"
+#include "sdk/objects/open_streams.h"
 
 using skiff::capi::Check;
 using skiff::capi::Guard;
@@ -41,6 +44,7 @@ absl::StatusOr<skiff::LogQuery> skiff::capi::ReadLogQuery(const skiff_cluster* c
 struct skiff_log_stream {
   std::shared_ptr<Queue> queue;  // Null for a stream with callbacks.
   std::unique_ptr<skiff::Subscription> subscription;
+  std::atomic<int64_t> bytes_read = 0;
 };
 
 extern "C" {
@@ -116,6 +120,7 @@ skiff_code skiff_logs_open(skiff_cluster* cluster, const char* name_space, const
                            cluster->cluster->FollowLogs(
                                query, [queue](std::string data) { queue->Push(std::move(data)); },
                                [queue](absl::Status status) { queue->End(std::move(status)); }));
+    skiff::sdk::ReportLogProgress(made->subscription.get(), 0);
     *stream = made.release();
     return absl::OkStatus();
   });
@@ -193,7 +198,11 @@ skiff_code skiff_log_stream_next(skiff_log_stream* stream, int64_t timeout_ms, c
     if (!stream->queue->Next(skiff::capi::Limit(timeout_ms), take, &end)) {
       return absl::DeadlineExceededError("no output came in time");
     }
-    if (!end.has_value()) return absl::OkStatus();
+    if (!end.has_value()) {
+      const int64_t total = stream->bytes_read += static_cast<int64_t>(*size);
+      skiff::sdk::ReportLogProgress(stream->subscription.get(), total);
+      return absl::OkStatus();
+    }
     if (end->ok()) {
       *data = nullptr;
       *size = 0;

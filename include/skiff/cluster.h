@@ -357,7 +357,7 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   // its context. A forked child may go on using it. Close ends only the connection. What needs the
   // cluster's own process, such as its clock, members and files, is kUnimplemented. kNotFound:
   // there is no kubeconfig. kInvalidArgument: it is malformed. kUnavailable: no server answers.
-  // kPermissionDenied: the credentials were refused or could not be had.
+  // kUnauthenticated: the credentials were refused or could not be had.
   static absl::StatusOr<std::unique_ptr<Cluster>> Connect(const ConnectOptions& options = {});
   // As Close, leaving pods running if there is a data directory.
   ~Cluster() override = default;

@@ -21,7 +21,7 @@ struct ConnectOptions {
   std::string context = {};          // Empty: the current one.
   // Follows the Python client where it differs from kubectl. docs/kubeconfig.md has the list.
   bool lenient = false;
-  // Gets each warning of the API server, on the thread of the call that caused it.
+  // Gets each warning of the API server, on any thread. It must not call the cluster.
   std::function<void(const std::string& warning)> on_warning = {};
 };
 

@@ -22,12 +22,6 @@ constexpr int kUpgradeWaitMillis = 60'000;
 constexpr size_t kMaxUpgradeResponseBytes = 64 << 10;
 constexpr uint64_t kMaxReceivedMessageBytes = 16 << 20;
 
-absl::Status AwaitUpgradeSocket(int fd, int16_t event) {
-  pollfd wait{fd, event, 0};
-  if (PollFor(&wait, 1, kUpgradeWaitMillis) != 0) return absl::OkStatus();
-  return absl::DeadlineExceededError("the server did not answer the WebSocket handshake");
-}
-
 // Returns what wslay expects of a callback that has called curl_easy_send or curl_easy_recv.
 ssize_t ResultForWslay(wslay_event_context* context, CURLcode code, size_t size) {
   if (code == CURLE_OK && size > 0) return static_cast<ssize_t>(size);
@@ -43,11 +37,11 @@ WebSocketClient::WebSocketClient(ClientOptions options)
 
 WebSocketClient::~WebSocketClient() = default;
 
-absl::StatusOr<std::unique_ptr<WebSocketClient>> WebSocketClient::Open(const ClientOptions& options,
-                                                                       const ClientRequest& request,
-                                                                       const std::string& protocol,
-                                                                       ClientResponse* refusal) {
+absl::StatusOr<std::unique_ptr<WebSocketClient>> WebSocketClient::Open(
+    const ClientOptions& options, const ClientRequest& request, const std::string& protocol,
+    ClientResponse* refusal, const Cancellation* cancellation) {
   std::unique_ptr<WebSocketClient> client(new WebSocketClient(options));
+  client->cancellation_ = cancellation;
   SKIFF_RETURN_IF_ERROR(client->Connect(request));
   SKIFF_RETURN_IF_ERROR(client->SendHandshake(request, protocol));
   SKIFF_ASSIGN_OR_RETURN(*refusal, client->ReadHandshake());
@@ -72,6 +66,18 @@ absl::Status WebSocketClient::Connect(const ClientRequest& request) {
   return absl::OkStatus();
 }
 
+absl::Status WebSocketClient::AwaitUpgradeSocket(int16_t event) const {
+  constexpr int kSliceMillis = 100;
+  for (int waited = 0; waited < kUpgradeWaitMillis; waited += kSliceMillis) {
+    pollfd wait{fd_, event, 0};
+    if (PollFor(&wait, 1, kSliceMillis) != 0) return absl::OkStatus();
+    if (cancellation_ != nullptr && cancellation_->cancelled()) {
+      return absl::CancelledError("the WebSocket handshake was cancelled");
+    }
+  }
+  return absl::DeadlineExceededError("the server did not answer the WebSocket handshake");
+}
+
 absl::Status WebSocketClient::SendHandshake(const ClientRequest& request,
                                             const std::string& protocol) {
   SKIFF_ASSIGN_OR_RETURN(const UrlOrigin origin, OriginOf(request.url));
@@ -94,7 +100,7 @@ absl::Status WebSocketClient::SendHandshake(const ClientRequest& request,
         curl_easy_send(transfer_->handle(), &head[done], head.size() - done, &size);
     done += size;
     if (code == CURLE_AGAIN) {
-      SKIFF_RETURN_IF_ERROR(AwaitUpgradeSocket(fd_, POLLOUT));
+      SKIFF_RETURN_IF_ERROR(AwaitUpgradeSocket(POLLOUT));
     } else if (code != CURLE_OK) {
       return absl::UnavailableError(curl_easy_strerror(code));
     }
@@ -110,7 +116,7 @@ absl::StatusOr<std::string> WebSocketClient::ReadUntil(absl::string_view end, si
     size_t size = 0;
     const CURLcode code = curl_easy_recv(transfer_->handle(), &byte, 1, &size);
     if (code == CURLE_AGAIN) {
-      SKIFF_RETURN_IF_ERROR(AwaitUpgradeSocket(fd_, POLLIN));
+      SKIFF_RETURN_IF_ERROR(AwaitUpgradeSocket(POLLIN));
       continue;
     }
     if (size == 0) return absl::UnavailableError("the server closed the connection");

@@ -23,11 +23,10 @@ class ClientTransfer;
 class WebSocketClient {
  public:
   // Blocks for the handshake. The errors are those of Client. If the server refuses, the result is
-  // null and `refusal` gets the response.
-  static absl::StatusOr<std::unique_ptr<WebSocketClient>> Open(const ClientOptions& options,
-                                                               const ClientRequest& request,
-                                                               const std::string& protocol,
-                                                               ClientResponse* refusal);
+  // null and `refusal` gets the response. `cancellation` ends the handshake.
+  static absl::StatusOr<std::unique_ptr<WebSocketClient>> Open(
+      const ClientOptions& options, const ClientRequest& request, const std::string& protocol,
+      ClientResponse* refusal, const Cancellation* cancellation = nullptr);
   ~WebSocketClient();
 
   int fd() const { return fd_; }
@@ -46,6 +45,7 @@ class WebSocketClient {
  private:
   explicit WebSocketClient(ClientOptions options);
   absl::Status Connect(const ClientRequest& request);
+  absl::Status AwaitUpgradeSocket(int16_t event) const;
   absl::Status SendHandshake(const ClientRequest& request, const std::string& protocol);
   absl::StatusOr<ClientResponse> ReadHandshake();
   absl::StatusOr<std::string> ReadUntil(absl::string_view end, size_t most);
@@ -53,6 +53,7 @@ class WebSocketClient {
 
   const ClientOptions options_;
   std::unique_ptr<ClientTransfer> transfer_;
+  const Cancellation* cancellation_ = nullptr;
   int fd_ = -1;
   bool at_end_ = false;
   size_t may_read_bytes_ = SIZE_MAX;

@@ -29,8 +29,8 @@ absl::StatusOr<std::unique_ptr<Subscription>> WorkloadCalls::FollowLogs(
     std::function<void(absl::Status)> on_end) {
   return With([&](const OpenParts& parts) {
     return parts.streams.Open(std::move(on_end), [&](OpenStreams::OnEnd end) {
-      return StartLogs(parts.objects, parts.nodes, parts.loop, query, std::move(on_data),
-                       std::move(end));
+      return StartLogs(parts.objects, parts.nodes, parts.loop, parts.connected, query,
+                       std::move(on_data), std::move(end));
     });
   });
 }
@@ -44,13 +44,14 @@ absl::StatusOr<std::string> WorkloadCalls::Logs(const LogQuery& query) {
     absl::Status status;
   } state;
   return With([&](const OpenParts& parts) -> absl::StatusOr<std::string> {
-    SKIFF_ASSIGN_OR_RETURN(const auto stream, StartLogs(
-                                                  parts.objects, parts.nodes, parts.loop, once,
-                                                  [&](std::string data) { state.data += data; },
-                                                  [&](absl::Status status) {
-                                                    state.status = std::move(status);
-                                                    state.ended.Notify();
-                                                  }));
+    SKIFF_ASSIGN_OR_RETURN(const auto stream,
+                           StartLogs(
+                               parts.objects, parts.nodes, parts.loop, parts.connected, once,
+                               [&](std::string data) { state.data += data; },
+                               [&](absl::Status status) {
+                                 state.status = std::move(status);
+                                 state.ended.Notify();
+                               }));
     state.ended.WaitForNotification();
     SKIFF_RETURN_IF_ERROR(state.status);
     return std::move(state.data);

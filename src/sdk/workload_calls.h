@@ -56,6 +56,7 @@ class WorkloadCalls : public ClusterAccess {
     Executor* loop;  // For responses and callbacks.
     OpenStreams& streams;
     RunTarget target;  // What runs the pods.
+    bool connected = false;
   };
   // Calls `call` unless the cluster is closed; the parts stay until it returns.
   virtual absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) = 0;

@@ -139,7 +139,7 @@ TEST_CASE("SdkErrorsHaveTheSameCodes") {
       {created("a: ["), StatusCode::kInvalidArgument},
       {created("a: 1"), StatusCode::kInvalidArgument},
       {created(ConfigMap("b") + "\n---\n" + ConfigMap("c")), StatusCode::kInvalidArgument},
-      {created("{apiVersion: no.example/v1, kind: No, metadata: {name: a}}"),
+      {created("{apiVersion: no.example/v1, kind: Absent, metadata: {name: a}}"),
        StatusCode::kNotFound},
       {c->Create(ConfigMap("a"), "absent").status(), StatusCode::kNotFound},
       {c->Get({"absents", c.ns, "a"}).status(), StatusCode::kNotFound},
@@ -277,7 +277,7 @@ TEST_CASE("SdkSubmitsAJobWithItsFiles") {
                                 .name = "large",
                                 .name_space = c.ns,
                                 .files = {{"in", "abc"}}}));
-  CHECK_THAT(Value(c->List({"secrets", c.ns})), Contains("\"large\"") && Contains("YWJj"));
+  CHECK_THAT(Value(c->List({"secrets", c.ns})), Contains(R"("kind":"Job","name":"large")"));
   CHECK_THAT(Value(c->Get(job.ref())), !Contains("\"suspend\":true"));
   CHECK(job.Result(absl::Milliseconds(20)).status().code() == StatusCode::kDeadlineExceeded);
   const auto again = c->Run({.image = "x", .name = "large", .name_space = c.ns});

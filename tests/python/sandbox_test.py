@@ -12,7 +12,6 @@ import skiff
 import skiff.aio
 import support
 from sandbox_cases import SOON, CommandCases, FileCases, LifeCases, SharedSandbox
-from skiff._sandbox_library import why_starting
 from support import eventually, image, temporary_directory
 from support.image import IMAGE
 from support.real_cluster import pids_with
@@ -54,12 +53,17 @@ class Embedded(CommandCases, FileCases, LifeCases, unittest.TestCase):
     def test_a_start_waits_for_the_server_that_has_the_image(self):
         def waiting(message):
             state = {"waiting": {"reason": "ErrImagePull", "message": message}}
-            return why_starting({
-                "metadata": {"name": "box", "labels": {"skiff.dev/sandbox": "true"}},
-                "spec": {"containers": [{"name": "main"}]},
-                "status": {"containerStatuses": [{"name": "main", "state": state}]}})
+            cluster.update_status({**pod, "status": {"containerStatuses": [
+                {"name": "main", "state": state}]}})
+            cluster.find_sandbox("box", timeout=0)
 
-        self.assertIn("refused", waiting("cannot copy the image from the server at a:1: refused"))
+        cluster = self.enterContext(skiff.Cluster(runtime="fake", nodes=0))
+        pod = {"apiVersion": "v1", "kind": "Pod",
+               "metadata": {"name": "box", "labels": {"skiff.dev/sandbox": "true"}},
+               "spec": {"schedulerName": "none", "containers": [{"name": "main", "image": "x"}]}}
+        cluster.create(pod)
+        with self.assertRaisesRegex(skiff.TimeoutError, "refused"):
+            waiting("cannot copy the image from the server at a:1: refused")
         with self.assertRaises(skiff.NotFoundError):
             waiting("not found: no server of this cluster has it")
 

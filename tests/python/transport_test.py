@@ -2,10 +2,13 @@
 import asyncio
 import base64
 import json
+import os
 import pathlib
 import sys
 import threading
+import time
 import unittest
+from unittest import mock
 
 import skiff
 import skiff.aio
@@ -13,6 +16,7 @@ import support
 import yaml
 from client_cases import ENDLESS
 from simulated import SOON, config_map
+from support import eventually
 from support.api_proxy import ApiProxy, failure, kubeconfig_for
 
 RBAC = "rbac.authorization.k8s.io"
@@ -92,6 +96,39 @@ class FaultTest(unittest.TestCase):
             self.assertEqual((caught.exception.status["code"], caught.exception.reason),
                              (code, "Why"))
 
+    def test_closing_ends_an_exec_that_is_still_opening(self):
+        def stall(head):
+            if "/exec?" in head:
+                threading.Thread(target=self.remote.close).start()
+                ended.wait()
+
+        job, ended = self.remote.run("x", annotations=ENDLESS), threading.Event()
+        self.addCleanup(ended.set)
+        next(job.follow_logs())
+        self.proxy.answer = stall
+        with self.assertRaisesRegex(skiff.UnavailableError, "closed"):
+            self.remote.exec(f"job/{job.name}", "true")
+
+    def test_a_log_pauses_for_its_reader(self):
+        pieces, sent = 100, []
+        self.proxy.answer = lambda head: (200, "x" * (pieces << 20)) if "/log?" in head else None
+        self.proxy.on_answered = lambda: sent.append(received)
+        received = 0
+        with self.remote.open_logs("any") as log:
+            while piece := log.next(SOON):
+                received += len(piece)
+                if received == len(piece):
+                    time.sleep(1)
+        self.assertEqual(received, (pieces << 20) + 2)
+        self.assertGreater(eventually(lambda: sent)[0], pieces << 19)
+
+    def test_proxy_variables_are_ignored(self):
+        with mock.patch.dict(os.environ, HTTP_PROXY=self.proxy.url):
+            self.proxy.heads.clear()
+            with self.assertRaises(skiff.UnavailableError):
+                skiff.connect(kubeconfig_for("http://0.0.0.0:1"))
+        self.assertEqual(self.proxy.heads, [])
+
     def test_fields_of_a_newer_server_are_kept(self):
         pod = {"metadata": {"name": "a", "resourceVersion": "1"}, "spec": {"newField": [1]}}
         listed = {"metadata": {"resourceVersion": "1"}, "items": [pod]}
@@ -132,6 +169,15 @@ class CredentialsTest(unittest.TestCase):
     def test_a_plugin_runs_again_only_when_its_token_is_refused(self):
         remote = self.connect(self.plugin({"token": "wrong"}, {"token": self.token("robot")}))
         self.assertEqual([self.who(remote), self.who(remote)], ["robot", "robot"])
+
+    def test_a_forked_child_keeps_the_plugins_token(self):
+        remote = self.connect(self.plugin({"token": self.token("robot")}))
+        if (child := os.fork()) == 0:
+            try:
+                os._exit(self.who(remote) != "robot")
+            finally:
+                os._exit(2)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
 
     def test_a_plugin_may_give_a_certificate(self):
         pem = {name: base64.b64decode(self.admin[f"client-{key}-data"]).decode() for name, key in
@@ -174,6 +220,7 @@ class CredentialsTest(unittest.TestCase):
              "subjects": [{"kind": "User", "name": "jane"}]}])
         remote, pod = self.connect({**self.admin, "as": "jane"}), result.containers[0].pod
         self.assertEqual(remote.logs(pod, offset=1), b"i\n")
+        self.assertEqual(remote.logs(pod, offset=-1), b"hi\n")
         self.assertRaises(skiff.NotFoundError, remote.logs, pod, "absent")
         self.assertRaises(skiff.ForbiddenError, remote.get, "pod", pod)
         self.assertRaises(skiff.ForbiddenError, remote.watch, "pods", "default")
@@ -190,6 +237,13 @@ class EmbeddedRequestTest(unittest.TestCase):
                 refused = cluster.as_user("jane").request("GET", path)
                 self.assertEqual(refused.status, 403)
                 self.assertIn('User "jane"', refused.json()["message"])
+
+    def test_a_name_cannot_add_a_group(self):
+        with skiff.Cluster(runtime="fake") as cluster:
+            for name, group in (("jane", "dev\nsystem:masters"), ("jane", "dev,system:masters"),
+                                ("system:kube-scheduler\nx", "dev")):
+                with self.assertRaises(skiff.InvalidError):
+                    cluster.as_user(name, [group]).request("GET", "/api/v1/pods")
 
     def test_a_request_follows_a_restored_state(self):
         with skiff.Cluster(runtime="fake", clock="virtual") as cluster:

@@ -34,6 +34,7 @@ class ApiProxy:
     def __init__(self, url, answer=lambda head: None):
         parts = urllib.parse.urlsplit(url)
         self.answer = answer
+        self.on_answered = lambda: None
         self.heads = []
         self._server = (parts.hostname, parts.port)
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -86,6 +87,7 @@ class ApiProxy:
         body = json.dumps(answer[1]).encode()
         client.sendall(b"HTTP/1.1 %d X\r\nContent-Type: application/json\r\n"
                        b"Content-Length: %d\r\n\r\n%s" % (answer[0], len(body), body))
+        self.on_answered()
         return b""
 
     @staticmethod

@@ -68,7 +68,7 @@ def navigation(index: Path) -> tuple[str, set[Path]]:
     text = ""
     for section in index.read_text().split("\n## ")[1:]:
         entries = ""
-        for title, target in re.findall(r"^\| \[`?([^]`]+)`?\]\(([^)#]+\.md)\)", section, re.M):
+        for title, target in re.findall(r"\n\| \[`?([^]`]+)`?\]\(([^)#]+\.md)\)", section):
             listed.add((index.parent / target).resolve())
             entries += f"{title} <{target}>\n"
         text += f"\n```{{toctree}}\n:hidden:\n:caption: {section.splitlines()[0]}\n{entries}```\n"

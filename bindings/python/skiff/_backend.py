@@ -85,6 +85,10 @@ class Backend(ABC):
     def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
                   offset: int = 0) -> Stream[bytes]: ...
 
+    def _offset(self, offset: int) -> int:
+        """Returns an offset in a log as the C API takes it."""
+        return offset
+
     def _open_build(self, definition: Object, namespace: str) -> Stream[bytes]:
         """Starts an image build. _image_builds.py describes the stream."""
         raise errors.UnsupportedError("this client cannot build images")

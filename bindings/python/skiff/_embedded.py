@@ -1,17 +1,15 @@
-"""What an embedded cluster adds to the operations of Client: its runtime and its clock."""
+"""What an embedded cluster adds to the operations of Client: the defaults of its runtime."""
 from __future__ import annotations
 
 import builtins
 import contextlib
-import os
 
 from . import errors
-from ._arguments import Manifest, Manifests, text
+from ._arguments import Manifest, Manifests
 from ._arguments import manifest as encode
 from ._backend import Object
-from ._library import lib
 from ._library_client import LibraryClient
-from ._manifests import from_model, is_model, parse, read_file, set_process_runtime
+from ._manifests import parse, set_process_runtime
 from .client import Client
 from .harness import Harness
 
@@ -31,17 +29,8 @@ class Embedded(Harness, LibraryClient):
         """Creates one object, and returns it as stored."""
         return super().create(self._with_runtime_class(manifest), namespace)
 
-    def _start_job(self, manifest: Manifest, namespace: str) -> Object:
-        created: Object = self._ask(lib.skiff_job_start, encode(manifest), text(namespace))
-        return created
-
     def _apply(self, manifest: Manifest, namespace: str) -> builtins.list[dict[str, str]]:
         return Harness.apply(self, self._with_runtime_class(manifest), namespace)
-
-    def _normalize(self, manifest: Manifest) -> Manifest:
-        if isinstance(manifest, os.PathLike):
-            return read_file(manifest)
-        return from_model(manifest) if is_model(manifest) else manifest
 
     def _with_runtime_class(self, manifest: Manifest) -> Manifest:
         """With runtime="process", names that class in objects that have no image."""
@@ -53,12 +42,3 @@ class Embedded(Harness, LibraryClient):
             if sum(set_process_runtime(item) for item in objects):
                 return objects[0] if len(objects) == 1 else objects
         return encoded
-
-    def _simulates_pods(self) -> bool:
-        return self._runtime == "fake"
-
-    def _virtual_seed(self) -> int | None:
-        return self.seed if self._clock == "virtual" else None
-
-    def _advance(self, seconds: float) -> None:
-        self.advance(seconds)

@@ -98,6 +98,7 @@ _FUNCTIONS = {
     "skiff_operation_fd": (_I, _V),
     "skiff_operation_next": (_I, _V, _L, _V, _PV),
     "skiff_operation_free": (None, _PV),
+    "skiff_sandbox_wait_open": (_I, _V, _S, _S, _L, _PV, _PV),
     "skiff_wait_open": (_I, _V, _S, _S, _S, _S, _L, _PV, _PV),
     "skiff_job_wait_open": (_I, _V, _S, ctypes.POINTER(_S), _I, _L, _PV, _PV),
     "skiff_job_start_open": (_I, _V, _S, _S, _I, _L, _PV, _PV),

@@ -7,7 +7,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from ._arguments import number, text
+from ._arguments import Manifests, number, text
 from ._backend import Object, Stream
 from ._library import lib, take
 from ._manifests import checked_patch, from_model
@@ -19,21 +19,15 @@ from .sandbox import Sandbox
 from .streams import LogStream, Watch
 
 
-class _ExecStream(LogStream):
-    """Ends with the Status object that an API server would send for the exit code."""
-
-    def next(self, timeout: float | None = None) -> bytes | None:
-        piece = super().next(timeout)
-        if not piece or piece[0] != 3:
-            return piece
-        cause = {"reason": "ExitCode", "message": piece[1:].decode()}
-        return piece[:1] + json.dumps({"details": {"causes": [cause]}}).encode()
-
-
 class LibraryClient(Objects, Client):
     def _in(self, namespace: str) -> bytes | None:
         """Encodes a namespace. The program may have assigned another default to `namespace`."""
         return text(namespace or self.namespace)
+
+    def apply(self, manifest: Manifests, namespace: str = "") -> builtins.list[dict[str, str]]:
+        return Client.apply(self, manifest, namespace)
+
+    apply.__doc__ = Client.apply.__doc__
 
     def request(self, method: str, path: str, body: Any = None, *, content_type: str | None = None,
                 timeout: float | None = 70) -> Response:
@@ -68,18 +62,12 @@ class LibraryClient(Objects, Client):
                    text(fields), ctypes.byref(out))
         return Watch(self, out)
 
-    def _read_logs(self, pod: str, container: str | None, namespace: str, offset: int) -> bytes:
-        out, size = ctypes.c_void_p(), ctypes.c_size_t()
-        self._call(lib.skiff_logs, self._in(namespace), text(pod), text(container),
-                   number(offset, 64), ctypes.byref(out), ctypes.byref(size))
-        return take(out, size.value)
-
     def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
                   offset: int = 0) -> LogStream:
         """The output from byte `offset` on, for event loops; follow_logs is simpler."""
         out = ctypes.c_void_p()
         self._call(lib.skiff_logs_open, self._in(namespace), text(pod), text(container),
-                   number(offset, 64), ctypes.byref(out))
+                   number(self._offset(offset), 64), ctypes.byref(out))
         return LogStream(self, out)
 
     def _scale(self, kind: str, name: str, replicas: int, namespace: str) -> None:
@@ -90,29 +78,11 @@ class LibraryClient(Objects, Client):
         report: Object = self._ask(lib.skiff_queue_status, self._in(namespace), text(name))
         return report
 
-    def _why_queued(self, name: str, job: str, namespace: str) -> str:
-        report = self._ask(lib.skiff_queue_job_status, self._in(namespace), text(name), text(job))
-        return str(report["reason"])
-
     def _queue_position(self, name: str, job: str, namespace: str) -> int:
         out = ctypes.c_int64()
         self._call(lib.skiff_queue_position, self._in(namespace), text(name), text(job),
                    ctypes.byref(out))
         return out.value
-
-    def _open_exec(self, pod: str, container: str, namespace: str,
-                   command: builtins.list[str]) -> Stream[bytes]:
-        words = (ctypes.c_char_p * (len(command) + 1))(*map(text, command), None)
-        out = ctypes.c_void_p()
-        self._call(lib.skiff_exec_open, self._in(namespace), text(pod), text(container), words,
-                   ctypes.byref(out))
-        return _ExecStream(self, out)
-
-    def _read_stream(self, pod: str, container: str, namespace: str, stream: int) -> bytes:
-        out, size = ctypes.c_void_p(), ctypes.c_size_t()
-        self._call(lib.skiff_logs_select, self._in(namespace), text(pod), text(container), stream,
-                   ctypes.byref(out), ctypes.byref(size))
-        return take(out, size.value)
 
     def _open_build(self, definition: Object, namespace: str) -> Stream[bytes]:
         out = ctypes.c_void_p()
@@ -132,9 +102,3 @@ class LibraryClient(Objects, Client):
         self._call(lib.skiff_sandbox_find, text(meta["namespace"]), text(meta["name"]), 0,
                    ctypes.byref(out))
         return Sandbox(self, pod, SandboxHandle(out, self))
-
-    def _check(self, kind: str, name: str, condition: str, namespace: str) -> None:
-        self._call(lib.skiff_wait, text(kind), self._in(namespace), text(name), text(condition), 0)
-
-    def _is_open(self) -> bool:
-        return self._handle.is_open

@@ -22,6 +22,8 @@ from ._pollable import (
     strings,
     timeout_ms,
 )
+from ._sandbox_library import specific
+from .errors import SkiffError
 from .results import ContainerResult, ExecResult, JobOutput, JobResult
 
 Result = TypeVar("Result", bound=JobResult)
@@ -112,7 +114,8 @@ class Operations:
                   offset: int) -> bytes:
         out, size = ctypes.c_void_p(), ctypes.c_size_t()
         self.backend._call(function, self._in(namespace), text(name), text(container),
-                           number(offset, 64), ctypes.byref(out), ctypes.byref(size))
+                           number(self.backend._offset(offset), 64), ctypes.byref(out),
+                           ctypes.byref(size))
         return take(out, size.value)
 
     async def logs(self, target: str, container: str | None, namespace: str, offset: int) -> bytes:
@@ -127,10 +130,18 @@ class Operations:
     async def follow_logs(self, target: str, container: str | None, namespace: str, offset: int,
                           start_timeout: float | None) -> AsyncGenerator[bytes, None]:
         with self._open(lib.skiff_logs_follow_open, self._in(namespace), text(target),
-                        text(container), number(offset, 64),
+                        text(container), number(self.backend._offset(offset), 64),
                         timeout_ms(Deadline(start_timeout))) as operation:
             while (step := await operation.next()).state == ITEM:
                 yield step.stream(LOG)
+
+    async def sandbox_pod(self, name: str, namespace: str, deadline: Deadline) -> Object:
+        """Returns the pod of a sandbox once it runs."""
+        try:
+            return (await self._first(lib.skiff_sandbox_wait_open, self._in(namespace), text(name),
+                                      timeout_ms(deadline))).item
+        except SkiffError as error:
+            raise specific(error) from None
 
     async def exec(self, target: str, command: list[str], container: str | None, namespace: str,
                    deadline: Deadline) -> ExecResult:

@@ -27,7 +27,6 @@ _Z, _H, _PV = ctypes.c_size_t, ctypes.c_uint16, ctypes.POINTER(ctypes.c_void_p)
 # Each returns a code, and takes an error after these arguments.
 _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_manifest": (_S, _S, _I, _PV),
-    "sandbox_check": (_S,),
     "sandbox_find": (_V, _S, _S, _L, _PV),
     "sandbox_start": (_V, ctypes.POINTER(_S), _S, _PV),
     "sandbox_commands": (_V, _PV),
@@ -94,15 +93,6 @@ def manifest(image: bytes | None, encoded_options: bytes, portable: bool) -> Obj
     call(lib.skiff_sandbox_manifest, image, encoded_options, portable, ctypes.byref(out))
     pod: Object = json.loads(take(out))
     return pod
-
-
-def why_starting(pod: Object) -> str | None:
-    """Returns what a sandbox's pod waits for, or None if it runs. Raises if it never will."""
-    try:
-        call(lib.skiff_sandbox_check, json.dumps(pod).encode())
-    except errors.UnavailableError as starting:
-        return str(starting)
-    return None
 
 
 def free_handle(handle: Handle, free: Any) -> None:

@@ -11,7 +11,8 @@ from ._backend import Object, failure, name_selector
 from ._image_builds import reference_of
 from ._io import IO
 from ._library import Deadline
-from ._sandbox_library import manifest, milliseconds, options, why_starting
+from ._operations import Operations
+from ._sandbox_library import manifest, milliseconds, options
 from .images import Image
 
 if TYPE_CHECKING:
@@ -84,17 +85,7 @@ async def create(client: Client, io: IO, image: str | Image, given: SandboxOptio
 
 async def find(client: Client, io: IO, name: str, namespace: str, deadline: Deadline) -> Object:
     """Returns the pod once it runs."""
-    with await io.open(client.watch, "pods", namespace, None, name_selector(name)) as changes:
-        pod = await io.call(client.get, "pods", name, namespace)
-        while (waiting := why_starting(pod)) is not None:
-            event = await io.next(changes, deadline.left())
-            if event is None:
-                raise failure(errors.TimeoutError, 504, "Timeout", f"timed out: {waiting}")
-            if event.type == "DELETED":
-                raise failure(errors.SandboxEndedError, 409, "SandboxEnded",
-                              f"sandbox {name} has ended: its pod was deleted")
-            pod = event.object
-        return pod
+    return await Operations(client, io).sandbox_pod(name, namespace, deadline)
 
 
 async def terminate(client: Client, io: IO, name: str, namespace: str, uid: str) -> None:

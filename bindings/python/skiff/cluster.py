@@ -178,8 +178,6 @@ class Cluster(Members, Backups, Embedded):
         self._callbacks = callbacks
         self._clock = clock
         self._runtime = runtime
-        self._has_pod_rules = auto_complete or bool(pod_rules)
-        self._auto_advance = auto_advance
 
     def __enter__(self) -> "Cluster":
         return self
@@ -254,6 +252,9 @@ class Cluster(Members, Backups, Embedded):
         system:authenticated. What the user may not do raises ForbiddenError."""
         if isinstance(groups, str):
             raise TypeError("groups: want several names, not one string")
+        groups = list(groups)
+        if any("," in group for group in groups):  # The C API would take it for several groups.
+            raise errors.InvalidError(f"groups: a name must not have a comma: {groups!r}")
         out = ctypes.c_void_p()
         self._call(lib.skiff_cluster_impersonate, _text(name), _text(",".join(groups)),
                    ctypes.byref(out))

@@ -2,18 +2,15 @@
 from __future__ import annotations
 
 import builtins
-import contextlib
 import ctypes
 import os
 import weakref
-from typing import Any
 
 from . import errors
-from ._arguments import Manifest, Manifests, text
+from ._arguments import Manifest, text
 from ._backend import Object
 from ._library import Handle, lib, run_apart
 from ._library_client import LibraryClient
-from .client import Client
 from .objects import Objects
 
 _TEXT, _LENIENT = 1, 2  # The flags of skiff_connect.
@@ -68,16 +65,13 @@ class Connection(LibraryClient):
         self.url: str = lib.skiff_cluster_url(pointer).decode()
         self.namespace = lib.skiff_cluster_namespace(pointer).decode()
         self._version: Object | None = None
-        self._features: builtins.list[str] | None = None
 
     def close(self) -> None:
         """Ends this connection's watches and waits with UnavailableError. Jobs continue."""
         self._handle.disconnect()
 
-    def apply(self, manifest: Manifests, namespace: str = "") -> builtins.list[dict[str, str]]:
-        return Client.apply(self, manifest, namespace)
-
-    apply.__doc__ = Client.apply.__doc__
+    def _offset(self, offset: int) -> int:
+        return max(0, offset)
 
     def _apply(self, manifest: Manifest, namespace: str) -> builtins.list[dict[str, str]]:
         return Objects.apply(self, manifest, namespace or self.namespace)
@@ -99,24 +93,12 @@ class Connection(LibraryClient):
         """Begins to delete an object and what it owns. It is no error if the object is gone."""
         super().delete(kind, name, namespace or self.namespace, grace)
 
-    def _require_queues(self, namespace: str) -> None:
-        with contextlib.suppress(errors.NotFoundError):
-            self._queue_status("any", namespace)
-
-    def _version_info(self, query: str = "") -> Any:
-        response = self.request("GET", "/version" + query)
-        if response.status in (403, 404):
-            return {}
-        if response.status != 200:
-            raise errors.UnavailableError(f"{self.url}/version answered {response.status}")
-        return response.json()
-
     def _is_skiff(self) -> bool:
         if self._version is None:
-            self._version = self._version_info()
+            response = self.request("GET", "/version")
+            if response.status != 200:
+                error = errors.ForbiddenError if response.status in (401, 403) else \
+                    errors.UnavailableError
+                raise error(f"{self.url}/version answered {response.status}")
+            self._version = response.json()
         return self._version.get("gitCommit") == "skiff"
-
-    def _run_target(self) -> str:
-        if self._features is None:
-            self._features = self._version_info("?skiffFeatures=true").get("skiffFeatures", [])
-        return "skiff" if "run" in self._features else "kubernetes"

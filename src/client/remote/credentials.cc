@@ -19,6 +19,8 @@ namespace {
 // A Cancellation cannot wake a condition variable of another object, so Get polls it.
 constexpr absl::Duration kCancellationPollInterval = absl::Milliseconds(50);
 
+constexpr absl::Duration kPluginRetryPause = absl::Seconds(1);
+
 const Clock* ClockOrSystem(const Clock* clock) {
   static const SystemClock* const kSystem = new SystemClock;
   return clock != nullptr ? clock : kSystem;
@@ -48,6 +50,15 @@ Credentials::Credentials(RestConfig config, const Clock* clock)
       may_authorize_(MayAuthorizeAt(config_.server)),
       fetches_(may_authorize_ && (config_.exec || config_.auth_provider)) {
   if (!fetches_) credential_ = FixedCredential(config_, may_authorize_);
+}
+
+void Credentials::Inherit(const Credentials& parents) {
+  const Fetched* fetched = parents.fetched_.load();
+  if (fetched == nullptr) return;
+  const MutexLock lock(&mutex_);
+  credential_ = fetched->credential;
+  config_.auth_provider = fetched->provider;
+  fetched_ = new Fetched(*fetched);
 }
 
 // The last token stays if the file is missing or empty, as it may be while it is being replaced.
@@ -142,6 +153,7 @@ void Credentials::ServeWaiting() {
       rejected = rejected_;
     }
     const absl::StatusOr<Credential> result = Fetch(rejected);
+    if (result.ok()) delete fetched_.exchange(new Fetched{*result, config_.auth_provider});
     std::vector<Callback> served;
     {
       const MutexLock lock(&mutex_);
@@ -158,9 +170,10 @@ absl::StatusOr<Credential> Credentials::Fetch(bool rejected) {
       config_.exec ? RunExecPlugin(config_, &stop_)
                    : ProviderCredential(&*config_.auth_provider, clock_->Now(), rejected, &stop_);
   if (stop_.cancelled()) return absl::CancelledError("the connection is closed");
-  const Credential fixed = FixedCredential(config_, may_authorize_);
+  Credential fixed = FixedCredential(config_, may_authorize_);
   if (!fetched.ok()) {
     // The Python client goes on with the user's certificate. Only a lenient load leaves both.
+    fixed.expiry = clock_->Now() + kCredentialExpiryMargin + kPluginRetryPause;
     if (config_.exec && !fixed.identity.certificate_pem.empty()) return fixed;
     return absl::UnauthenticatedError(fetched.status().message());
   }

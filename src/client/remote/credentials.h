@@ -12,6 +12,7 @@
 // and concurrent calls share one run.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,7 +35,14 @@ class Credentials {
 
   // Runs nothing yet. `clock` outlives the object; null means the system's.
   explicit Credentials(RestConfig config, const Clock* clock = nullptr);
-  ~Credentials() { Stop(); }
+  ~Credentials() {
+    Stop();
+    delete fetched_.load();
+  }
+
+  // In a forked child, before the first Get: takes over what a plugin or provider has given the
+  // parent's object, whose lock may be held for ever.
+  void Inherit(const Credentials& parents);
 
   // Blocks while a plugin or provider runs. kUnauthenticated: it failed, and the next call runs it
   // again. After kDeadlineExceeded or kCancelled it goes on running, for later calls.
@@ -55,6 +63,11 @@ class Credentials {
   void Stop();
 
  private:
+  struct Fetched {
+    Credential credential;
+    std::optional<AuthProvider> provider;
+  };
+
   std::optional<Credential> Current() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void RereadTokenFile() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status StartFetching() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -66,6 +79,7 @@ class Credentials {
   const bool may_authorize_;
   const bool fetches_;  // Whether the credential comes from a plugin or provider.
   http::Cancellation stop_;
+  std::atomic<const Fetched*> fetched_ = nullptr;  // Owned. Only a forked child reads it.
 
   Mutex mutex_;
   std::optional<Credential> credential_ ABSL_GUARDED_BY(mutex_);

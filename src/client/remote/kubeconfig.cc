@@ -325,7 +325,12 @@ std::vector<std::string> KubeconfigPaths(const KubeconfigOptions& options) {
 }
 
 // Applies the overrides to the configuration of the pod.
-absl::StatusOr<RestConfig> OverrideInCluster(RestConfig pod, const KubeconfigOptions& options) {
+absl::StatusOr<RestConfig> OverrideInCluster(RestConfig pod, KubeconfigOptions options) {
+  if (options.lenient) {  // The Python client has no contexts in a pod, and no $POD_NAMESPACE.
+    options.context.clear();
+    pod.name_space = std::string(absl::StripAsciiWhitespace(
+        ReadFileContents(absl::StrCat(kServiceAccountDir, "/namespace")).value_or("default")));
+  }
   MergedKubeconfig merged;
   api::JsonValue& cluster = merged.clusters[""].fields;
   cluster.Member("server") = api::JsonValue::String(pod.server);

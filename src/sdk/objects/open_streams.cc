@@ -21,6 +21,11 @@ class OpenStreams::Stream {
     if (!ended_.exchange(true) && on_end_) on_end_(std::move(why));
   }
 
+  void SetBytesRead(int64_t total) {
+    MutexLock lock(&mutex_);
+    ReportLogProgress(subscription_.get(), total);
+  }
+
   // With `why`, the host is told. Whoever comes second waits until no callback runs.
   void Stop(const absl::Status* why) {
     MutexLock lock(&mutex_);
@@ -36,10 +41,13 @@ class OpenStreams::Stream {
   std::unique_ptr<Subscription> subscription_ ABSL_GUARDED_BY(mutex_);
 };
 
-class OpenStreams::Handle final : public ProcessBound, public Subscription {
+class OpenStreams::Handle final : public ProcessBound, public PacedSubscription {
  public:
   explicit Handle(std::shared_ptr<Stream> stream) : stream_(std::move(stream)) {}
   ~Handle() override { stream_->Stop(nullptr); }
+  void SetBytesRead(int64_t total) override {
+    if (!inherited()) stream_->SetBytesRead(total);
+  }
 
  private:
   const std::shared_ptr<Stream> stream_;

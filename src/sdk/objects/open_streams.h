@@ -16,6 +16,18 @@
 
 namespace skiff::sdk {
 
+// A stream of bytes that may pause while its reader is behind.
+class PacedSubscription : public Subscription {
+ public:
+  virtual void SetBytesRead(int64_t total) = 0;
+};
+
+// For a reader that queues a log: tells the stream how many of its bytes have left the queue. Call
+// it first with 0. Not from a callback.
+inline void ReportLogProgress(Subscription* stream, int64_t total_bytes_read) {
+  if (auto* paced = dynamic_cast<PacedSubscription*>(stream)) paced->SetBytesRead(total_bytes_read);
+}
+
 class OpenStreams {
  public:
   using OnEnd = std::function<void(absl::Status)>;

@@ -31,6 +31,9 @@ class Stream : public std::enable_shared_from_this<Stream> {
         on_end_(std::move(on_end)),
         on_listed_(std::move(on_listed)) {}
 
+  // For a client whose watches wait out an outage by themselves. A list gets as much time.
+  void SetRemote() { remote_ = true; }
+
   // With what was there when it was asked for, or without.
   void Begin(First first) {
     if (!first) return List();
@@ -139,15 +142,16 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
   void OnBroken(absl::Status status) {
     if (stopped_) return;
-    watch_.reset();
-    switch (status.code()) {
+    const bool was_watching = std::exchange(watch_, nullptr) != nullptr;
+    if (remote_ && was_watching && !absl::IsOutOfRange(status)) return End(status);
+    switch (remote_ && absl::IsInternal(status) ? absl::StatusCode::kUnavailable : status.code()) {
       case absl::StatusCode::kOutOfRange:  // History is gone: the list has the differences.
         return List();
       case absl::StatusCode::kUnavailable:
       case absl::StatusCode::kDeadlineExceeded:
       case absl::StatusCode::kResourceExhausted:
       case absl::StatusCode::kOk:
-        if (attempts_++ < 8) {
+        if (attempts_++ < (remote_ ? 18 : 8)) {
           pause_ = std::clamp(pause_ * 2, absl::Milliseconds(50), absl::Seconds(5));
           retry_ = loop_->PostAfter(pause_, [self = shared_from_this()] {
             if (!self->stopped_) self->List();
@@ -179,6 +183,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   absl::Duration pause_;
   int attempts_ = 0;
   Executor::TimerId retry_ = 0;
+  bool remote_ = false;
   bool stopped_ = false;
 };
 
@@ -245,14 +250,14 @@ std::unique_ptr<Subscription> Subscribe(client::Client* client, Executor* loop,
       client->List(resource, options, loop, std::move(done));
     });
   }
-  return Open(std::make_shared<Stream>(
-                  client, loop, resource, std::move(options),
-                  [on_event = std::move(on_event)](skiff::WatchEvent::Type type,
-                                                   const api::ObjectPtr& object) {
-                    on_event({type, *object->Json()});
-                  },
-                  std::move(on_end), nullptr),
-              loop, std::move(first));
+  auto stream = std::make_shared<Stream>(
+      client, loop, resource, std::move(options),
+      [on_event = std::move(on_event)](skiff::WatchEvent::Type type, const api::ObjectPtr& object) {
+        on_event({type, *object->Json()});
+      },
+      std::move(on_end), nullptr);
+  if (listed.has_value()) stream->SetRemote();
+  return Open(std::move(stream), loop, std::move(first));
 }
 
 }  // namespace skiff::sdk

@@ -22,6 +22,7 @@ std::unique_ptr<Subscription> SubscribeObjects(
 
 // The same, with the objects in JSON, and of all changes from this call on: it blocks until it has
 // seen what is there, or could not, unless it is called on `loop` or is given that as `listed`.
+// With `listed`, the client is an HttpsClient, and an outage may last a minute.
 std::unique_ptr<Subscription> Subscribe(client::Client* client, Executor* loop,
                                         const api::ResourceInfo& resource,
                                         client::ListOptions options,

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "apiserver/http/pod_host.h"
+#include "sdk/objects/open_streams.h"
 #include "sdk/pods/workload_pods.h"
 
 namespace skiff::sdk {
@@ -109,6 +110,8 @@ absl::StatusOr<StepResult<std::string>> ResumingLog::Step() {
     auto opened = source_.open(offset_, pieces_);
     if (!opened.ok()) return OnFailure(opened.status());
     stream_ = *std::move(opened);
+    opened_at_ = offset_;
+    ReportLogProgress(stream_.get(), 0);
   }
   constexpr size_t kEnoughBytes = 1 << 20;
   std::string data;
@@ -120,6 +123,7 @@ absl::StatusOr<StepResult<std::string>> ResumingLog::Step() {
   if (!data.empty()) {
     failures_ = 0;
     offset_ += static_cast<int64_t>(data.size());
+    ReportLogProgress(stream_.get(), offset_ - opened_at_);
     return Result::Of(std::move(data));
   }
   const std::optional<absl::Status> end = pieces_->end();

@@ -45,6 +45,7 @@ class ResumingLog {
 
   const Source source_;
   int64_t offset_;
+  int64_t opened_at_ = 0;  // The offset at which `stream_` began.
   const std::shared_ptr<Wakeup> wakeup_;
   std::shared_ptr<Inbox<std::string>> pieces_;
   std::unique_ptr<Subscription> stream_;

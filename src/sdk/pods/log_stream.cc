@@ -7,17 +7,44 @@
 #include "base/notification.h"
 #include "base/status.h"
 #include "loops/await.h"
+#include "sdk/objects/open_streams.h"
 #include "sdk/pods/workload_pods.h"
 
 namespace skiff::sdk {
 namespace {
 
+// Pauses a stream while its reader is far behind. Only the loop uses it.
+struct LogFlow {
+  static constexpr int64_t kMostUnreadBytes = 4 << 20;
+
+  void Adjust() {
+    const bool behind = read.has_value() && delivered - *read > kMostUnreadBytes;
+    if (stream != nullptr && std::exchange(paused, behind) != behind) stream->Pause(behind);
+  }
+
+  client::LogStream* stream = nullptr;
+  int64_t delivered = 0;
+  std::optional<int64_t> read;  // Nothing unless the reader reports its progress.
+  bool paused = false;
+};
+
 // Destroys the stream on its loop, and waits, so that no callback runs afterwards.
-class LogSubscription final : public Subscription {
+class LogSubscription final : public PacedSubscription {
  public:
   LogSubscription(Executor* loop, std::unique_ptr<client::LogStream> stream,
-                  std::shared_ptr<bool> open)
-      : loop_(loop), stream_(std::move(stream)), open_(std::move(open)) {}
+                  std::shared_ptr<bool> open, std::shared_ptr<LogFlow> flow)
+      : loop_(loop), stream_(std::move(stream)), open_(std::move(open)), flow_(std::move(flow)) {}
+
+  void SetBytesRead(int64_t total) override {
+    if (flow_ == nullptr) return;
+    loop_->Post([flow = flow_, open = open_, stream = stream_.get(), total] {
+      if (!*open) return;
+      flow->stream = stream;
+      flow->read = total;
+      flow->Adjust();
+    });
+  }
+
   ~LogSubscription() override {
     struct Gate {
       Notification passed;
@@ -42,6 +69,7 @@ class LogSubscription final : public Subscription {
   Executor* const loop_;
   std::unique_ptr<client::LogStream> stream_;
   std::shared_ptr<bool> open_;
+  const std::shared_ptr<LogFlow> flow_;  // May be null.
 };
 
 struct LogSource {
@@ -52,17 +80,14 @@ struct LogSource {
 };
 
 absl::StatusOr<LogSource> FindLogSource(Objects& objects, client::NodeDirectory* nodes,
-                                        const LogQuery& query) {
-  const absl::StatusOr<api::ObjectPtr> found =
-      FindTargetPod(objects, query.name_space, query.pod, query.container);
-  // Over a connection, the right to read pods/log is enough: the API server finds the node.
-  if (absl::IsPermissionDenied(found.status()) && !absl::StrContains(query.pod, '/')) {
-    if (client::NodeApi* any = nodes->Find("")) {
-      return LogSource{any, query.pod, query.container, /*checked=*/false};
-    }
+                                        bool connected, const LogQuery& query) {
+  // The right to read pods/log is enough for that.
+  if (connected && !absl::StrContains(query.pod, '/')) {
+    return LogSource{nodes->Find(""), query.pod, query.container, /*checked=*/false};
   }
-  SKIFF_RETURN_IF_ERROR(found.status());
-  const auto& pod = (*found)->As<corev1::Pod>();
+  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr found,
+                         FindTargetPod(objects, query.name_space, query.pod, query.container));
+  const auto& pod = found->As<corev1::Pod>();
   if (pod.spec().node_name().empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("pod ", query.pod, " does not have a host assigned"));
@@ -103,10 +128,11 @@ absl::Status ClassifyLogRefusal(const absl::Status& status, bool checked) {
 
 absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
                                                         client::NodeDirectory* nodes,
-                                                        Executor* loop, const LogQuery& query,
+                                                        Executor* loop, bool connected,
+                                                        const LogQuery& query,
                                                         std::function<void(std::string)> on_data,
                                                         std::function<void(absl::Status)> on_end) {
-  SKIFF_ASSIGN_OR_RETURN(const LogSource source, FindLogSource(objects, nodes, query));
+  SKIFF_ASSIGN_OR_RETURN(const LogSource source, FindLogSource(objects, nodes, connected, query));
   client::LogOptions options;
   options.container = source.container;
   options.follow = query.follow;
@@ -116,12 +142,18 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
   options.omit_stdout = query.omit_stdout;
   options.omit_stderr = query.omit_stderr;
   auto open = std::make_shared<bool>(true);
+  // An embedded log is read at once, because its pod may be deleted before the reader catches up.
+  auto flow = connected ? std::make_shared<LogFlow>() : nullptr;
   client::LogSink sink;
   sink.on_end = [open, on_end = std::move(on_end)](absl::Status status) {
     if (std::exchange(*open, false)) on_end(std::move(status));
   };
-  sink.on_data = [open, on_data = std::move(on_data), end = sink.on_end](std::string data) {
+  sink.on_data = [open, flow, on_data = std::move(on_data), end = sink.on_end](std::string data) {
     if (!*open) return;
+    if (flow != nullptr) {
+      flow->delivered += std::ssize(data);
+      flow->Adjust();
+    }
     const absl::Status heard = CallHost([&] {
       on_data(std::move(data));
       return absl::OkStatus();
@@ -134,7 +166,8 @@ absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
                                 std::move(sink), std::move(started));
       });
   SKIFF_RETURN_IF_ERROR(ClassifyLogRefusal(stream.status(), source.checked));
-  return std::make_unique<LogSubscription>(loop, *std::move(stream), std::move(open));
+  return std::make_unique<LogSubscription>(loop, *std::move(stream), std::move(open),
+                                           std::move(flow));
 }
 
 }  // namespace skiff::sdk

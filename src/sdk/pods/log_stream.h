@@ -11,10 +11,12 @@
 
 namespace skiff::sdk {
 
-// Callbacks run on `loop`. kNotFound: no such pod; kFailedPrecondition: it is on no node yet.
+// Callbacks run on `loop`. kNotFound: no such pod; kFailedPrecondition: it is on no node yet. If
+// `connected`, the API server finds a named pod, and the stream heeds ReportLogProgress.
 absl::StatusOr<std::unique_ptr<Subscription>> StartLogs(Objects& objects,
                                                         client::NodeDirectory* nodes,
-                                                        Executor* loop, const LogQuery& query,
+                                                        Executor* loop, bool connected,
+                                                        const LogQuery& query,
                                                         std::function<void(std::string)> on_data,
                                                         std::function<void(absl::Status)> on_end);
 

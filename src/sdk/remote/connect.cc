@@ -71,7 +71,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Connect(const ConnectOptions& 
   SKIFF_RETURN_IF_ERROR(CheckDependenciesExist());
   return GuardHostCall([&]() -> absl::StatusOr<std::unique_ptr<Cluster>> {
     SKIFF_ASSIGN_OR_RETURN(client::RestConfig config, FindRestConfig(options));
-    return sdk::RemoteCluster::Open(std::move(config), {.on_warning = options.on_warning});
+    return sdk::RemoteCluster::Open(std::move(config), {.on_warning = options.on_warning,
+                                                        .use_proxy_variables = !options.lenient});
   });
 }
 

@@ -41,6 +41,7 @@ absl::StatusOr<RemoteSession*> RemoteCluster::Session() {
   ReserveStandardDescriptors();
   SKIFF_RETURN_IF_ERROR(CheckEventLoopCanStart());
   SKIFF_ASSIGN_OR_RETURN(auto connection, ApiConnection::Open(config_, options_));
+  if (current != nullptr) connection->InheritCredentials(*current->connection);
   auto opened = std::make_unique<RemoteSession>(std::move(connection));
   if (!session_.compare_exchange_strong(current, opened.get())) return current;
   if (closed_) opened->Close();  // Close may have found the inherited session.
@@ -64,7 +65,7 @@ absl::Status RemoteCluster::Close(bool /*stop_pods*/) {
 absl::Status RemoteCluster::WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) {
   return Enter([&](RemoteSession& session) {
     return call({assumed_, session.objects, &session.client, &session.nodes, &session.loop,
-                 session.streams, target_});
+                 session.streams, target_, /*connected=*/true});
   });
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "apiserver/http/pod_host.h"
+#include "base/fork_safety.h"
 #include "base/status.h"
 #include "sdk/sandboxes/plain_session.h"
 
@@ -76,6 +77,7 @@ class ClusterLink final : public SandboxLink {
 
   template <typename Call>
   std::invoke_result_t<Call> WhileOpen(Call call) {
+    if (generation_ != ForkGeneration()) return InheritedHandleError();
     const Gate::Pass pass(host_.gate.get());
     if (!pass.entered()) return absl::UnavailableError("the cluster is closed");
     std::optional<std::invoke_result_t<Call>> result;
@@ -87,6 +89,7 @@ class ClusterLink final : public SandboxLink {
     return *std::move(result);
   }
 
+  const int generation_ = ForkGeneration();
   const SandboxHost host_;
   const api::ObjectPtr pod_;
   const ObjectRef ref_;

@@ -14,9 +14,8 @@
 namespace skiff::sdk {
 namespace {
 
-constexpr char kWriteFileScript[] =
-    R"sh(mkdir -p -- "$(dirname -- "$0")" && cat > "$0" && )sh"
-    R"sh({ [ -z "$1" ] || chmod "$1" -- "$0"; })sh";
+constexpr char kWriteFileScript[] = R"sh(mkdir -p -- "$(dirname -- "$0")" && cat > "$0" && )sh"
+                                    R"sh({ [ -z "$1" ] || chmod "$1" -- "$0"; })sh";
 
 }  // namespace
 

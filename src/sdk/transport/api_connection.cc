@@ -129,6 +129,7 @@ class ApiConnection::AsyncCall final : public PendingCall,
 
   void Cancel() override {
     cancelled_ = true;
+    handlers_.loop->Cancel(head_timer_);
     client().Cancel(id_);
   }
   void SetPaused(bool paused) override { client().SetPaused(id_, paused); }
@@ -145,15 +146,29 @@ class ApiConnection::AsyncCall final : public PendingCall,
                                                       : credential.status());
     }
     http::AsyncHandlers attempt{handlers_.loop, handlers_.on_head, handlers_.on_data};
+    http::ClientRequest request = connection_->RequestOf(call_, *credential);
+    if (call_.follows) {
+      head_timer_ = handlers_.loop->PostAfter(kApiRequestTimeout, [self = shared_from_this()] {
+        self->Cancel();
+        self->Finish(self->connection_->TransportError(absl::UnavailableError("it is silent")));
+      });
+      attempt.on_head = [self = shared_from_this()](const http::ClientResponse& head) {
+        self->handlers_.loop->Cancel(self->head_timer_);
+        if (self->handlers_.on_head) self->handlers_.on_head(head);
+      };
+    } else {
+      request.stall_timeout = kApiRequestTimeout;
+    }
     attempt.on_done = [self = shared_from_this(),
                        used = *credential](absl::StatusOr<http::ClientResponse> response) {
       self->OnDone(used, std::move(response));
     };
-    id_ = client().Start(connection_->RequestOf(call_, *credential), std::move(attempt));
+    id_ = client().Start(std::move(request), std::move(attempt));
   }
 
   void OnDone(const client::Credential& used, absl::StatusOr<http::ClientResponse> response) {
     if (cancelled_) return;
+    handlers_.loop->Cancel(head_timer_);
     if (!response.ok()) return Finish(connection_->TransportError(response.status()));
     if (const auto delay = connection_->RetryDelay(*response, used, &attempts_)) {
       handlers_.loop->PostAfter(*delay, [self = shared_from_this()] { self->Begin(); });
@@ -172,6 +187,7 @@ class ApiConnection::AsyncCall final : public PendingCall,
   http::AsyncHandlers handlers_;
   Attempts attempts_;
   http::AsyncClient::RequestId id_ = 0;
+  Executor::TimerId head_timer_ = 0;
   bool cancelled_ = false;
 };
 
@@ -206,8 +222,8 @@ absl::StatusOr<std::unique_ptr<ApiConnection>> ApiConnection::Open(const client:
   http_options.tls.identity = {config.client_certificate_pem, config.client_key_pem};
   http_options.unix_socket = options.unix_socket;
   // With tls-server-name the URL no longer shows that the server is on loopback.
-  http_options.proxy_from_environment =
-      !http::IsLoopbackHost(origin.host) && options.unix_socket.empty();
+  http_options.proxy_from_environment = !http::IsLoopbackHost(origin.host) &&
+                                        options.unix_socket.empty() && options.use_proxy_variables;
   http_options.proxy_url = config.proxy_url;
   std::unique_ptr<ApiConnection> connection(
       new ApiConnection(config, std::move(http_options), std::move(options)));
@@ -335,7 +351,7 @@ absl::StatusOr<std::unique_ptr<http::WebSocketClient>> ApiConnection::OpenWebSoc
     const ApiCall call{.path = path, .timeout = absl::InfiniteDuration()};
     http::ClientResponse refusal;
     auto socket = http::WebSocketClient::Open(http_options_, RequestOf(call, *credential), protocol,
-                                              &refusal);
+                                              &refusal, &closing_);
     if (!socket.ok()) return OnlySuccess(TransportError(socket.status())).status();
     if (*socket != nullptr) return socket;
     const std::optional<absl::Duration> delay = RetryDelay(refusal, *credential, &attempts);

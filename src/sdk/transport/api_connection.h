@@ -41,6 +41,7 @@ struct ApiCall {
 struct ApiConnectionOptions {
   std::string unix_socket = {};  // Connects to this path instead of the server's address.
   std::function<void(const std::string& warning)> on_warning = {};
+  bool use_proxy_variables = true;  // HTTPS_PROXY and HTTP_PROXY.
 };
 
 // A request that ApiConnection::Start has begun. Call its methods on the request's loop.
@@ -74,7 +75,8 @@ class ApiConnection {
   }
 
   // Call without blocking: `on_done` gets a 2xx response or Call's error. `handlers.loop` must be
-  // set. The request continues if the result is dropped.
+  // set. Whatever its timeout, the server may be silent for at most kApiRequestTimeout, except
+  // in the body of a call that `follows`. The request continues if the result is dropped.
   std::shared_ptr<PendingCall> Start(ApiCall call, http::AsyncHandlers handlers);
 
   // Upgrades a GET to a WebSocket with that subprotocol. The errors are those of Call.
@@ -84,6 +86,10 @@ class ApiConnection {
   // Ends current and future requests with kUnavailable. Idempotent.
   void Close();
   http::Cancellation* closing() { return &closing_; }
+  // In a forked child, before the first request: continues with the credentials of `parents`.
+  void InheritCredentials(const ApiConnection& parents) {
+    credentials_.Inherit(parents.credentials_);
+  }
   const std::string& server() const { return server_; }
 
  private:

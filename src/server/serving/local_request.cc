@@ -83,6 +83,10 @@ absl::StatusOr<http::Request> LocalRequestOf(const ApiRequest& given, const clie
   if (!call.body.empty()) request.headers["content-type"] = call.content_type;
   request.body = std::move(call.body);
   if (user != nullptr) {
+    // A line end separates the values of a header, so it would name another user or group.
+    if (absl::StrContains(user->name + absl::StrJoin(user->groups, ""), '\n')) {
+      return absl::InvalidArgumentError("the user's name or a group has a line end");
+    }
     request.headers["impersonate-user"] = user->name;
     request.headers["impersonate-group"] =
         absl::StrJoin(user->groups, http::BetweenRepeats("impersonate-group"));
