@@ -44,6 +44,8 @@ class ApiClient {
   absl::StatusOr<std::unique_ptr<http::WebSocketClient>> OpenWebSocket(const std::string& path,
                                                                        const std::string& protocol);
 
+  sdk::ApiConnection* connection() { return connection_.get(); }
+
  private:
   ApiClient(std::unique_ptr<sdk::ApiConnection> connection, std::string socket,
             absl::Duration timeout)

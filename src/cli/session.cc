@@ -30,17 +30,21 @@ ResourceType BuiltInType(const api::ResourceInfo& info) {
   return out;
 }
 
-std::vector<std::string> TextsOf(const api::JsonValue& list) {
-  std::vector<std::string> out;
-  for (const api::JsonValue& item : list.items()) out.push_back(item.text());
-  return out;
+ResourceType ServedType(const sdk::ServedResource& served) {
+  return {.group = served.group,
+          .version = served.version,
+          .plural = served.plural,
+          .singular = served.singular,
+          .kind = served.kind,
+          .namespaced = served.namespaced,
+          .categories = served.categories};
 }
 
-bool TypeHasName(const ResourceType& type, const std::string& lower) {
+// As in kubectl, the first labels of a group stand for the group.
+bool TypeHasName(const sdk::ServedResource& type, const std::string& lower) {
   const std::pair<std::string, std::string> parts = absl::StrSplit(lower, absl::MaxSplits('.', 1));
   const auto& [name, group] = parts;
-  return (name == type.plural || name == type.singular || absl::EqualsIgnoreCase(name, type.kind) ||
-          absl::c_linear_search(type.short_names, name)) &&
+  return type.names.contains(name) &&
          (absl::StartsWith(type.group + ".", group + ".") || group.empty() ||
           group == absl::StrCat(type.version, ".", type.group));
 }
@@ -69,50 +73,22 @@ absl::StatusOr<Session> Session::Open(const Common& common) {
   if (timeout <= absl::ZeroDuration()) timeout = absl::InfiniteDuration();
   SKIFF_ASSIGN_OR_RETURN(const client::RestConfig config, FindCluster(common.kubeconfig));
   SKIFF_ASSIGN_OR_RETURN(ApiClient connection, ApiClient::FromConfig(config, timeout));
-  Session out(std::move(connection));
+  Session out(std::move(connection), timeout);
   out.name_space_ = config.name_space;
   out.namespace_is_explicit_ = !common.kubeconfig.name_space.empty();
   return out;
 }
 
-absl::StatusOr<std::vector<ResourceType>> Session::Discover(const std::string& api_version) {
-  const std::pair<std::string, std::string> parts = absl::StrSplit(api_version, '/');
-  std::vector<ResourceType> out;
-  if (parts.second.empty()) return out;
-  const auto list =
-      client_.GetJson(absl::StrCat("/apis/", Escape(parts.first), "/", Escape(parts.second)));
-  if (absl::IsNotFound(list.status())) return out;
-  SKIFF_RETURN_IF_ERROR(list.status());
-  for (const api::JsonValue& resource : MemberOf(*list, "resources").items()) {
-    if (absl::StrContains(resource.TextOf("name"), '/')) continue;  // A subresource.
-    ResourceType& type = out.emplace_back();
-    type.group = parts.first;
-    type.version = parts.second;
-    type.plural = resource.TextOf("name");
-    type.kind = resource.TextOf("kind");
-    type.singular = resource.TextOf("singularName");
-    if (type.singular.empty()) type.singular = absl::AsciiStrToLower(type.kind);
-    type.namespaced = MemberOf(resource, "namespaced").boolean();
-    type.short_names = TextsOf(MemberOf(resource, "shortNames"));
-    type.categories = TextsOf(MemberOf(resource, "categories"));
-  }
-  return out;
-}
-
-absl::StatusOr<std::vector<ResourceType>> Session::DiscoverExtensions() {
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue groups, client_.GetJson("/apis"));
-  std::set<std::string> seen;
-  for (const api::ResourceInfo& info : api::Resources()) seen.insert(info.api_version());
-  std::vector<ResourceType> out;
-  for (const api::JsonValue& group : MemberOf(groups, "groups").items()) {
-    std::vector<api::JsonValue> versions = MemberOf(group, "versions").items();
-    versions.insert(versions.begin(), MemberOf(group, "preferredVersion"));
-    for (const api::JsonValue& version : versions) {
-      if (!seen.insert(version.TextOf("groupVersion")).second) continue;
-      // An aggregated API that is down must not hide the others.
-      const auto types = Discover(version.TextOf("groupVersion"));
-      if (types.ok()) out.insert(out.end(), types->begin(), types->end());
-    }
+absl::StatusOr<std::vector<sdk::ServedResource>> Session::DiscoverExtensions() {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> api_versions, discovery_->GroupVersions());
+  std::set<std::string> built_in;
+  for (const api::ResourceInfo& info : api::Resources()) built_in.insert(info.api_version());
+  std::vector<sdk::ServedResource> out;
+  for (const std::string& api_version : api_versions) {
+    if (built_in.contains(api_version)) continue;
+    // An aggregated API that is down must not hide the others.
+    const auto resources = discovery_->Read(api_version);
+    if (resources.ok()) out.insert(out.end(), (*resources)->begin(), (*resources)->end());
   }
   return out;
 }
@@ -121,9 +97,9 @@ absl::StatusOr<std::vector<ResourceType>> Session::Resolve(const std::string& wr
   const absl::StatusOr<const api::ResourceInfo*> known = sdk::ResolveKind(written);
   if (known.ok()) return std::vector<ResourceType>{BuiltInType(**known)};
   const std::string lower = absl::AsciiStrToLower(written);
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<ResourceType> extensions, DiscoverExtensions());
-  for (const ResourceType& type : extensions) {
-    if (TypeHasName(type, lower)) return std::vector<ResourceType>{type};
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<sdk::ServedResource> extensions, DiscoverExtensions());
+  for (const sdk::ServedResource& type : extensions) {
+    if (TypeHasName(type, lower)) return std::vector<ResourceType>{ServedType(type)};
   }
   std::vector<ResourceType> category;
   std::set<std::pair<std::string, std::string>> seen;
@@ -134,7 +110,7 @@ absl::StatusOr<std::vector<ResourceType>> Session::Resolve(const std::string& wr
     }
   };
   for (const api::ResourceInfo& info : api::Resources()) consider(BuiltInType(info));
-  absl::c_for_each(extensions, consider);
+  for (const sdk::ServedResource& type : extensions) consider(ServedType(type));
   if (category.empty()) return known.status();
   return category;
 }
@@ -142,15 +118,11 @@ absl::StatusOr<std::vector<ResourceType>> Session::Resolve(const std::string& wr
 absl::StatusOr<ResourceType> Session::ResolveKind(const std::string& api_version,
                                                   const std::string& kind) {
   if (const api::ResourceInfo* known = api::FindKind(api_version, kind)) return BuiltInType(*known);
-  const auto matches = [&](const ResourceType& type) {
-    return type.kind == kind && type.ApiVersion() == api_version;
-  };
-  auto found = absl::c_find_if(discovered_, matches);
-  if (found != discovered_.end()) return *found;
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<ResourceType> types, Discover(api_version));
-  discovered_.insert(discovered_.end(), types.begin(), types.end());
-  found = absl::c_find_if(discovered_, matches);
-  if (found != discovered_.end()) return *found;
+  const auto served = discovery_->OfKind(api_version, kind);
+  if (served.ok()) return ServedType(*served);
+  // No server has a malformed version.
+  if (!absl::IsNotFound(served.status()) && !absl::IsInvalidArgument(served.status()))
+    return served.status();
   return absl::NotFoundError(
       absl::StrCat("no matches for kind \"", kind, "\" in version \"", api_version, "\""));
 }

@@ -4,6 +4,7 @@
 // Threads: one at a time.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "cli/api_client.h"
 #include "cli/commands.h"
 #include "google/protobuf/descriptor.h"
+#include "sdk/transport/discovery.h"
 
 namespace skiff::cli {
 
@@ -21,7 +23,6 @@ struct ResourceType {
   std::string singular;
   std::string kind;
   bool namespaced = false;
-  std::vector<std::string> short_names;
   std::vector<std::string> categories;
   const google::protobuf::Descriptor* schema = nullptr;  // Null unless it is built in.
 
@@ -48,15 +49,16 @@ class Session {
   absl::StatusOr<ResourceType> ResolveKind(const std::string& api_version, const std::string& kind);
 
  private:
-  explicit Session(ApiClient client) : client_(std::move(client)) {}
-  absl::StatusOr<std::vector<ResourceType>> Discover(const std::string& api_version);
+  Session(ApiClient client, absl::Duration timeout)
+      : client_(std::move(client)),
+        discovery_(std::make_unique<sdk::Discovery>(client_.connection(), timeout)) {}
   // The types of all groups that are not built in; a group's preferred version comes first.
-  absl::StatusOr<std::vector<ResourceType>> DiscoverExtensions();
+  absl::StatusOr<std::vector<sdk::ServedResource>> DiscoverExtensions();
 
   ApiClient client_;
+  std::unique_ptr<sdk::Discovery> discovery_;
   std::string name_space_;
   bool namespace_is_explicit_ = false;
-  std::vector<ResourceType> discovered_;  // By ResolveKind.
 };
 
 // A Go duration (90s, 1m30s, 500ms) or a bare number of seconds. `flag` is named in the error.

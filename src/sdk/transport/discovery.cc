@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -50,6 +51,10 @@ std::vector<ServedResource> ParseResourceList(const std::string& api_version,
                       item.TextOf("singularName")};
     for (const auto& name : DiscoveredItems(item, "shortNames")) resource.names.insert(name.text());
     resource.names.erase("");
+    resource.singular = item.TextOf("singularName");
+    if (resource.singular.empty()) resource.singular = absl::AsciiStrToLower(resource.kind);
+    for (const auto& name : DiscoveredItems(item, "categories"))
+      resource.categories.push_back(name.text());
   }
   return resources;
 }
@@ -76,12 +81,28 @@ absl::StatusOr<Discovery::Resources> Discovery::Read(const std::string& api_vers
     if (const auto it = by_version_.find(api_version); it != by_version_.end()) return it->second;
   }
   SKIFF_ASSIGN_OR_RETURN(const std::string path, PathOfApiVersion(api_version));
-  const absl::StatusOr<api::JsonValue> list = connection_->GetJson(path);
+  const absl::StatusOr<api::JsonValue> list =
+      connection_->CallJson({.path = path, .timeout = timeout_});
   if (absl::IsNotFound(list.status())) return std::make_shared<std::vector<ServedResource>>();
   SKIFF_RETURN_IF_ERROR(list.status());
   const MutexLock lock(&mutex_);
   return by_version_[api_version] =
              std::make_shared<std::vector<ServedResource>>(ParseResourceList(api_version, *list));
+}
+
+absl::StatusOr<std::vector<std::string>> Discovery::GroupVersions() {
+  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue groups,
+                         connection_->CallJson({.path = "/apis", .timeout = timeout_}));
+  std::vector<std::string> out;
+  const auto add = [&out](const api::JsonValue& version) {
+    const std::string& name = version.TextOf("groupVersion");
+    if (!absl::c_linear_search(out, name)) out.push_back(name);
+  };
+  for (const api::JsonValue& group : DiscoveredItems(groups, "groups")) {
+    if (const api::JsonValue* preferred = group.Find("preferredVersion")) add(*preferred);
+    absl::c_for_each(DiscoveredItems(group, "versions"), add);
+  }
+  return out;
 }
 
 Discovery::Found Discovery::FindIn(const std::string& api_version,
@@ -100,29 +121,21 @@ Discovery::Found Discovery::FindName(const std::string& name, const std::string&
     Found found = FindIn("v1", matches);
     if (!found.ok() || found->has_value()) return found;
   }
-  SKIFF_ASSIGN_OR_RETURN(const api::JsonValue groups, connection_->GetJson("/apis"));
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> api_versions, GroupVersions());
   absl::Status skipped;
-  for (const api::JsonValue& each : DiscoveredItems(groups, "groups")) {
-    std::vector<api::JsonValue> versions = DiscoveredItems(each, "versions");
-    if (const api::JsonValue* preferred = each.Find("preferredVersion")) {
-      versions.insert(versions.begin(), *preferred);
-    }
-    for (const api::JsonValue& version : versions) {
-      if (!group.empty() && group != each.TextOf("name") &&
-          group != absl::StrCat(version.TextOf("version"), ".", each.TextOf("name"))) {
-        continue;
-      }
-      Found found = FindIn(version.TextOf("groupVersion"), matches);
-      // An aggregated API that is down must not hide the groups after it.
-      if (group.empty() && absl::IsUnavailable(found.status())) {
-        skipped = found.status();
-      } else if (!found.ok() || found->has_value()) {
-        return found;
-      }
+  for (const std::string& api_version : api_versions) {
+    const auto [served, version] = SplitApiVersion(api_version);
+    if (!group.empty() && group != served && group != absl::StrCat(version, ".", served)) continue;
+    Found found = FindIn(api_version, matches);
+    // An aggregated API that is down must not hide the groups after it.
+    if (group.empty() && absl::IsUnavailable(found.status())) {
+      skipped = found.status();
+    } else if (!found.ok() || found->has_value()) {
+      return found;
     }
   }
   // The API server itself may be what is down.
-  if (!skipped.ok()) SKIFF_RETURN_IF_ERROR(connection_->GetJson("/apis").status());
+  if (!skipped.ok()) SKIFF_RETURN_IF_ERROR(GroupVersions().status());
   return std::optional<ServedResource>();
 }
 

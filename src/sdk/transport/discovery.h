@@ -25,6 +25,8 @@ struct ServedResource {
   bool namespaced = false;
   bool scalable = false;
   std::set<std::string> names;  // In lower case: plural, singular, kind and short names.
+  std::string singular;
+  std::vector<std::string> categories;
 
   // The row whose messages keep every field, also those that this version of Skiff does not know.
   const api::ResourceInfo& Untyped() const;
@@ -34,18 +36,24 @@ struct ServedResource {
 
 class Discovery {
  public:
-  explicit Discovery(ApiConnection* connection) : connection_(connection) {}
+  using Resources = std::shared_ptr<const std::vector<ServedResource>>;
+
+  // `timeout` bounds each request.
+  explicit Discovery(ApiConnection* connection, absl::Duration timeout = kApiRequestTimeout)
+      : connection_(connection), timeout_(timeout) {}
 
   // Takes "deploy", "Deployment", "deployments.apps" or "deployments.v1.apps". kNotFound.
   absl::StatusOr<ServedResource> Named(const std::string& written);
   // Takes the two fields of a manifest. kNotFound.
   absl::StatusOr<ServedResource> OfKind(const std::string& api_version, const std::string& kind);
+  // Returns the resources of "v1" or "GROUP/VERSION"; none if the server lacks it.
+  absl::StatusOr<Resources> Read(const std::string& api_version);
+  // Returns each "GROUP/VERSION" once. A group's preferred version comes first.
+  absl::StatusOr<std::vector<std::string>> GroupVersions();
 
  private:
-  using Resources = std::shared_ptr<const std::vector<ServedResource>>;
   using Found = absl::StatusOr<std::optional<ServedResource>>;
 
-  absl::StatusOr<Resources> Read(const std::string& api_version);
   Found FindIn(const std::string& api_version,
                absl::FunctionRef<bool(const ServedResource&)> matches);
   Found FindName(const std::string& name, const std::string& group);
@@ -53,6 +61,7 @@ class Discovery {
                                               absl::FunctionRef<Found()> find);
 
   ApiConnection* const connection_;
+  const absl::Duration timeout_;
   Mutex mutex_;
   std::map<std::string, Resources> by_version_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, ServedResource> by_name_ ABSL_GUARDED_BY(mutex_);
