@@ -21,7 +21,7 @@ class CallbackLogReceiver final : public LogReceiver {
   ~CallbackLogReceiver() override { delete lock_.load(); }
 
   absl::Status Set(LogVerbosity verbosity, LogCallback callback) override {
-    if (calling_ == this) {
+    if (calling == this) {
       return absl::FailedPreconditionError("a log callback must not replace or clear itself");
     }
     auto other = callback ? std::make_unique<LogCallback>(std::move(callback)) : nullptr;
@@ -32,16 +32,16 @@ class CallbackLogReceiver final : public LogReceiver {
   }
 
   void Write(const LogRecord& record) override {
-    if (record.level > verbosity_ || calling_ != nullptr) return;
+    if (record.level > verbosity_ || calling != nullptr) return;
     const MutexLock lock(ProcessMutex());
     if (callback_ == nullptr || record.level > verbosity_) return;
     const CallbackScope scope;
-    calling_ = this;
+    calling = this;
     CallHost([&] {
       (*callback_)(record);
       return absl::OkStatus();
     }).IgnoreError();
-    calling_ = nullptr;
+    calling = nullptr;
   }
 
  private:
@@ -59,7 +59,7 @@ class CallbackLogReceiver final : public LogReceiver {
     return &current->mutex;
   }
 
-  static inline thread_local const LogReceiver* calling_ = nullptr;
+  static inline thread_local const LogReceiver* calling = nullptr;
   std::atomic<Lock*> lock_ = new Lock;
   std::atomic<LogVerbosity> verbosity_ = LogVerbosity::kSilent;
   std::unique_ptr<LogCallback> callback_;
