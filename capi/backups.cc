@@ -154,8 +154,9 @@ skiff_code skiff_backup_restore_claim(skiff_cluster* cluster, const char* config
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Whole(cluster), OptionalText("name", name), Text("claim", claim),
                                  Pointer("result", result)}));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
     return CopyResultOut(skiff::RestoreBackupClaim({OrEmpty(config), OrEmpty(directory)},
-                                                   OrEmpty(name), claim, *cluster->cluster),
+                                                   OrEmpty(name), claim, *held),
                          result);
   });
 }

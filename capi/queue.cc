@@ -24,6 +24,7 @@ skiff_code skiff_queue_define(skiff_cluster* cluster, const char* name_space, co
                               int64_t max_running, const char* resources, skiff_error** error) {
   return skiff::capi::Guard(error, [&]() -> absl::Status {
     SKIFF_ASSIGN_OR_RETURN(const skiff::Queue queue, QueueOfArguments(cluster, name_space, name));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
     SKIFF_RETURN_IF_ERROR(skiff::capi::Check({skiff::capi::OptionalText("resources", resources)}));
     skiff::QueueLimits limits;
     if (max_running >= 0) limits.max_running = max_running;

@@ -30,6 +30,16 @@ class Gate {
     Gate* const gate_;
   };
 
+  // For a call of several steps that holds a pass and must not be cut short. While this exists, the
+  // thread's further passes also enter a gate that is shut, as long as somebody is inside.
+  class Reentry {
+   public:
+    Reentry() { ++reentries_; }
+    ~Reentry() { --reentries_; }
+    Reentry(const Reentry&) = delete;
+    Reentry& operator=(const Reentry&) = delete;
+  };
+
   // Lets nobody in from now on. False if it was shut before.
   bool Shut() {
     MutexLock lock(&mutex_);
@@ -45,7 +55,7 @@ class Gate {
  private:
   bool Enter() {
     MutexLock lock(&mutex_);
-    if (shut_) return false;
+    if (shut_ && (reentries_ == 0 || inside_ == 0)) return false;
     ++inside_;
     return true;
   }
@@ -54,6 +64,7 @@ class Gate {
     if (--inside_ == 0) left_.NotifyAll();
   }
 
+  static inline thread_local int reentries_ = 0;
   Mutex mutex_;
   CondVar left_;
   int inside_ ABSL_GUARDED_BY(mutex_) = 0;

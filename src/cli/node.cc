@@ -38,6 +38,9 @@ absl::StatusOr<absl::Duration> PositiveDuration(const char* flag, const std::str
 
 absl::Status RunNode(const options::Settings& settings) {
   SKIFF_ASSIGN_OR_RETURN(WorkerOptions worker_options, options::WorkerOptionsOf(settings));
+  if (worker_options.certificate_lifetime == absl::ZeroDuration()) {
+    return absl::InvalidArgumentError("--certificate-lifetime: 0 is not a positive duration");
+  }
   // Blocked before any thread starts, so that only sigwait receives them.
   sigset_t signals;
   sigemptyset(&signals);

@@ -25,7 +25,10 @@ class LocalCluster final : public ProcessBound,
  public:
   LocalCluster(ClusterOptions options, server::ApiOverrides overrides)
       : parts_(std::move(options), std::move(overrides), this) {}
-  ~LocalCluster() override { Close(/*stop_pods=*/IsTemporary()).IgnoreError(); }
+  ~LocalCluster() override {
+    Close(/*stop_pods=*/IsTemporary()).IgnoreError();
+    sleepers_->AwaitEmpty();
+  }
 
   // After a failure, whatever had started has stopped.
   absl::Status Start();
@@ -137,6 +140,8 @@ class LocalCluster final : public ProcessBound,
 
   absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override;
 
+  std::shared_ptr<Gate> Sleepers() override { return inherited() ? nullptr : sleepers_; }
+
   sdk::SandboxHost SandboxParts() {
     const auto enter = [this](absl::FunctionRef<absl::Status()> call) { return Inside(call); };
     return {gate(), enter, this, &objects(), AllNodes(), &parts_.host_calls.sessions()};
@@ -206,6 +211,7 @@ class LocalCluster final : public ProcessBound,
   server::Members& members() const { return *parts_.plane.members(); }
   harness::Harness& harness() const { return *parts_.harness.get(); }
 
+  const std::shared_ptr<Gate> sleepers_ = std::make_shared<Gate>();
   Components parts_;
 };
 

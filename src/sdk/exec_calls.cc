@@ -104,7 +104,8 @@ absl::StatusOr<std::unique_ptr<Subscription>> WorkloadCalls::StartExec(
 }
 
 absl::StatusOr<ExecResult> WorkloadCalls::Exec(const ExecQuery& query, absl::Duration timeout) {
-  return AwaitItem(*WaitForExec(this, query, timeout, /*read_pod=*/false));
+  return AsSleeper(
+      [&] { return AwaitItem(*WaitForExec(this, query, timeout, /*read_pod=*/false)); });
 }
 
 }  // namespace skiff::sdk

@@ -116,11 +116,14 @@ absl::StatusOr<std::string> WorkloadCalls::StartJob(const std::string& manifest,
 }
 
 absl::StatusOr<JobResult> WorkloadCalls::FinishJob(const ObjectRef& job, absl::Duration timeout) {
-  return AwaitJob(this, job, {.timeout = timeout, .advance_clock = true});
+  return AsSleeper(
+      [&] { return AwaitJob(this, job, {.timeout = timeout, .advance_clock = true}); });
 }
 
 absl::StatusOr<JobResult> WorkloadCalls::WaitJob(const ObjectRef& job, absl::Duration timeout) {
-  return AwaitJob(this, job, {.timeout = timeout, .explain = timeout > absl::ZeroDuration()});
+  return AsSleeper([&] {
+    return AwaitJob(this, job, {.timeout = timeout, .explain = timeout > absl::ZeroDuration()});
+  });
 }
 
 absl::StatusOr<ClusterTraits> WorkloadCalls::Traits() {

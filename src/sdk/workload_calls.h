@@ -5,6 +5,7 @@
 #pragma once
 
 #include "absl/functional/function_ref.h"
+#include "base/gate.h"
 #include "client/node_api.h"
 #include "sdk/jobs/run_plan.h"
 #include "sdk/objects/objects.h"
@@ -71,6 +72,18 @@ class WorkloadCalls : public ClusterAccess {
     });
     if (!result.has_value()) return entered;
     return *std::move(result);
+  }
+
+  // Returns the gate that counts the calls which sleep between two uses of the parts, or null. A
+  // cluster waits for it to be empty before it is destroyed.
+  virtual std::shared_ptr<Gate> Sleepers() { return nullptr; }
+
+  template <typename Call>
+  std::invoke_result_t<Call> AsSleeper(Call call) {
+    const std::shared_ptr<Gate> sleepers = Sleepers();
+    if (sleepers == nullptr) return call();
+    const Gate::Pass pass(sleepers.get());
+    return call();
   }
 
   // Adds to a timeout what is needed to repeat the run, such as the seed of a virtual clock.

@@ -284,6 +284,21 @@ TEST_CASE("SdkSubmitsAJobWithItsFiles") {
   CHECK(again.status().code() == StatusCode::kAlreadyExists);
 }
 
+TEST_CASE("SdkDestroysAClusterUnderAWaitForAJob") {
+  const std::string transport = GENERATE(from_range(Transports()));
+  Backend c(transport);
+  const Job job = Value(c->Run({.image = "x", .cpu = "4096", .name_space = c.ns}));
+  std::promise<void> began;
+  auto waiting = std::async(std::launch::async, [&, cluster = c.owned.get(), ref = job.ref()] {
+    began.set_value();
+    return cluster->WaitJob(ref, absl::InfiniteDuration()).status();
+  });
+  began.get_future().wait();
+  REQUIRE(waiting.wait_for(std::chrono::milliseconds(500)) == std::future_status::timeout);
+  c.owned.reset();
+  CHECK(waiting.get().code() == StatusCode::kUnavailable);
+}
+
 TEST_CASE("SdkRefusesWhatTheServerWouldIgnore") {
   ON_EACH_BACKEND(c);
   const StatusCode expected =

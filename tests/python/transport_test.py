@@ -83,6 +83,22 @@ class FaultTest(unittest.TestCase):
 
         self.assertEqual(asyncio.run(wait_and_cancel()).reason, "Cancelled")
 
+    def test_following_a_log_waits_out_an_outage_before_the_start(self):
+        def fail_once_watching(head):
+            watching = any("watch=true" in each for each in self.proxy.heads)
+            if watching and "/pods/late " in head and not self.cluster.list("pods", labels="go"):
+                self.cluster.patch("pod", "late", {"metadata": {"labels": {"go": "1"}},
+                                                   "spec": {"schedulingGates": None}})
+                return failure(503, "ServiceUnavailable")
+            return None
+
+        self.cluster.create({"apiVersion": "v1", "kind": "Pod",
+                             "metadata": {"name": "late", "annotations": ENDLESS},
+                             "spec": {"schedulingGates": [{"name": "wait"}],
+                                      "containers": [{"name": "main", "image": "x"}]}})
+        self.proxy.answer = fail_once_watching
+        self.assertEqual(next(self.remote.follow_logs("late")), b"started\n")
+
     def test_a_throttled_request_is_repeated(self):
         self.proxy.answer = answers("/namespaces/default ", failure(429, "TooManyRequests"))
         self.assertEqual(self.remote.get("ns", "default")["metadata"]["name"], "default")
@@ -244,6 +260,16 @@ class EmbeddedRequestTest(unittest.TestCase):
                                 ("system:kube-scheduler\nx", "dev")):
                 with self.assertRaises(skiff.InvalidError):
                     cluster.as_user(name, [group]).request("GET", "/api/v1/pods")
+
+    def test_a_users_open_log_outlives_its_client(self):
+        with skiff.Cluster(runtime="fake") as cluster:
+            job = cluster.run("x", annotations=ENDLESS)
+            user = cluster.as_user("a", ["system:masters"])
+            log = user.follow_logs(f"job/{job.name}")
+            next(log)
+            user.close()
+            job.cancel(SOON)
+            self.assertEqual(list(log), [])
 
     def test_a_request_follows_a_restored_state(self):
         with skiff.Cluster(runtime="fake", clock="virtual") as cluster:

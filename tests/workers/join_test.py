@@ -129,6 +129,8 @@ class Join(unittest.TestCase):
                          before["annotations"]["skiff.dev/node-key"])
 
     def test_certificates_renew_themselves(self):
+        self.assertIn("not a positive duration",
+                      self.worker("zero").refusal("--certificate-lifetime", "0"))
         worker = self.worker("brief").join(self.server, "--certificate-lifetime", "6s")
         first = worker.identity()["enrollment"]["expires"]
         eventually(lambda: time.time() > first + 1)

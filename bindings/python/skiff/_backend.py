@@ -85,6 +85,10 @@ class Backend(ABC):
     def open_logs(self, pod: str, container: str | None = None, namespace: str = "",
                   offset: int = 0) -> Stream[bytes]: ...
 
+    def _continue(self, function: Any, *arguments: Any) -> None:
+        """As _call, for a step of an operation that is open."""
+        self._call(function, *arguments)
+
     def _offset(self, offset: int) -> int:
         """Returns an offset in a log as the C API takes it."""
         return offset

@@ -80,21 +80,22 @@ class Operation:
     def fileno(self) -> int:
         return int(lib.skiff_operation_fd(self._pointer))
 
-    def _call_locked(self, function: Any, *arguments: Any) -> None:
+    def _call_locked(self, call: Any, function: Any, *arguments: Any) -> None:
         if not self._pointer.value:
             raise errors.UnavailableError("the operation is closed")
         # The backend rejects the call if it is closed, and emits its pending warnings.
-        self._backend._call(lambda _, *rest: function(self._pointer, *rest), *arguments)
+        call(lambda _, *rest: function(self._pointer, *rest), *arguments)
 
     def call(self, function: Any, *arguments: Any) -> None:
         """Calls a function such as skiff_map_submit."""
         with self._lock:
-            self._call_locked(function, *arguments)
+            self._call_locked(self._backend._call, function, *arguments)
 
     def _step(self) -> Step:
         step = _Step()
         with self._lock:
-            self._call_locked(lib.skiff_operation_next, 0, ctypes.byref(step))
+            self._call_locked(self._backend._continue, lib.skiff_operation_next, 0,
+                              ctypes.byref(step))
             outputs = {(each.kind, each.path.decode(errors="replace")):
                        ctypes.string_at(each.data, each.size)
                        for each in step.outputs[:step.output_count]}

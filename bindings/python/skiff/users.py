@@ -36,6 +36,9 @@ class UserClient(Embedded, UserObjects):
         # Another thread may be in a call, so the handle is freed only with this object.
         self._closed = True
 
+    def _continue(self, function: Any, *arguments: Any) -> None:
+        super()._call(function, *arguments)
+
     def _call(self, function: Any, *arguments: Any) -> None:
         if self._closed:
             raise errors.UnavailableError("this user's client is closed")

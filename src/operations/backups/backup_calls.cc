@@ -11,6 +11,7 @@
 #include "operations/backups/backup_status.h"
 #include "operations/backups/claim_lookup.h"
 #include "operations/backups/claim_restore.h"
+#include "sdk/waits/cluster_access.h"
 
 namespace skiff {
 namespace operations {
@@ -223,8 +224,12 @@ absl::StatusOr<RestoredBackupClaim> RestoreBackupClaim(const BackupLocation& loc
       [&](const operations::ChosenBackup& chosen,
           const operations::BackupVolume& source) -> absl::StatusOr<operations::RestoredClaim> {
     SKIFF_ASSIGN_OR_RETURN(const auto target, operations::FindClaimVolume(source, data_dir, call));
-    return operations::RestoreClaim(chosen.destination.get(), chosen.stored.manifest, source,
-                                    target, data_dir);
+    SKIFF_ASSIGN_OR_RETURN(sdk::ClusterAccess* const access, sdk::ClusterAccess::Of(&cluster));
+    // Close waits for this, so that the data directory stays locked while it is written.
+    return access->UseObjects([&](sdk::Objects&) {
+      return operations::RestoreClaim(chosen.destination.get(), chosen.stored.manifest, source,
+                                      target, data_dir);
+    });
   };
   return GuardHostCall(
       [&] { return operations::UnpackChosenClaim(location, name, claim, restore); });

@@ -1,6 +1,7 @@
 #include "sdk/jobs/job_submit.h"
 
 #include "absl/strings/str_replace.h"
+#include "base/gate.h"
 #include "base/status.h"
 #include "client/run_protocol.h"
 
@@ -34,6 +35,22 @@ absl::Status ResumeUpload(ClusterAccess* cluster, const RunPlan& plan, const Obj
   return StoreInputsAndStart(cluster, plan, {ref, meta.uid()});
 }
 
+absl::StatusOr<SubmittedJob> SendRunRequests(ClusterAccess* cluster, const RunOptions& options) {
+  SKIFF_ASSIGN_OR_RETURN(const RunPlan plan, PlanRunOn(cluster, options));
+  const auto stored = cluster->Create(plan.job, options.name_space);
+  if (absl::IsAlreadyExists(stored.status())) {
+    SKIFF_RETURN_IF_ERROR(
+        ResumeUpload(cluster, plan, {"jobs.batch", options.name_space, options.name}));
+  }
+  SKIFF_RETURN_IF_ERROR(stored.status());
+  SKIFF_ASSIGN_OR_RETURN(SubmittedJob job, IdentifyJob(*stored));
+  if (plan.secrets.empty()) return job;
+  const absl::Status started = StoreInputsAndStart(cluster, plan, job);
+  if (started.ok()) return job;
+  cluster->Delete(job.ref).IgnoreError();
+  return started;
+}
+
 }  // namespace
 
 absl::StatusOr<SubmittedJob> IdentifyJob(const std::string& json) {
@@ -50,19 +67,11 @@ absl::StatusOr<RunPlan> PlanRunOn(ClusterAccess* cluster, const RunOptions& opti
 }
 
 absl::StatusOr<SubmittedJob> SubmitRun(ClusterAccess* cluster, const RunOptions& options) {
-  SKIFF_ASSIGN_OR_RETURN(const RunPlan plan, PlanRunOn(cluster, options));
-  const auto stored = cluster->Create(plan.job, options.name_space);
-  if (absl::IsAlreadyExists(stored.status())) {
-    SKIFF_RETURN_IF_ERROR(
-        ResumeUpload(cluster, plan, {"jobs.batch", options.name_space, options.name}));
-  }
-  SKIFF_RETURN_IF_ERROR(stored.status());
-  SKIFF_ASSIGN_OR_RETURN(SubmittedJob job, IdentifyJob(*stored));
-  if (plan.secrets.empty()) return job;
-  const absl::Status started = StoreInputsAndStart(cluster, plan, job);
-  if (started.ok()) return job;
-  cluster->Delete(job.ref).IgnoreError();
-  return started;
+  // An embedded cluster closes only after the Job has been started or deleted.
+  return cluster->UseObjects([&](Objects&) {
+    const Gate::Reentry until_the_end;
+    return SendRunRequests(cluster, options);
+  });
 }
 
 }  // namespace skiff::sdk

@@ -24,9 +24,12 @@ class LogFollow final : public Operation<std::string> {
   absl::StatusOr<Result> Step() override {
     if (log_.has_value()) return log_->Step();
     SKIFF_RETURN_IF_ERROR(changes_->WatchStatus());
-    SKIFF_ASSIGN_OR_RETURN(const Search found, cluster_->UseObjects([this](Objects& objects) {
-      return FindPod(objects);
-    }));
+    auto searched = cluster_->UseObjects([this](Objects& objects) { return FindPod(objects); });
+    // The watch reports an outage that lasts.
+    if (absl::IsUnavailable(searched.status()) && watch_ != nullptr && cluster_->Traits().ok()) {
+      searched = Search::kNotYet;
+    }
+    SKIFF_ASSIGN_OR_RETURN(const Search found, searched);
     if (found == Search::kNever) return Result::Done();
     if (found == Search::kFound) return BeginLog();
     if (deadline_.passed()) {

@@ -85,6 +85,10 @@ class RemoteCluster final : public ObjectCalls<RemoteCluster, WithoutEmbeddedCal
     return Enter([&](RemoteSession& session) { return call(session.objects); });
   }
   absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) override;
+  std::shared_ptr<Gate> Sleepers() override {
+    const absl::StatusOr<RemoteSession*> session = Session();
+    return session.ok() ? (*session)->sleepers : nullptr;
+  }
 
   const client::RestConfig config_;
   const ApiConnectionOptions options_;

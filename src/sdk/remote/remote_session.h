@@ -21,7 +21,10 @@ namespace skiff::sdk {
 
 struct RemoteSession final : ProcessBound {
   explicit RemoteSession(std::unique_ptr<ApiConnection> opened) : connection(std::move(opened)) {}
-  ~RemoteSession() override { Close(); }
+  ~RemoteSession() override {
+    Close();
+    sleepers->AwaitEmpty();
+  }
 
   // Ends the calls and streams, and joins the threads. Idempotent.
   void Close() {
@@ -39,6 +42,7 @@ struct RemoteSession final : ProcessBound {
 
   Mutex closing;
   const std::shared_ptr<Gate> gate = std::make_shared<Gate>();
+  const std::shared_ptr<Gate> sleepers = std::make_shared<Gate>();
   const std::unique_ptr<ApiConnection> connection;
   UvExecutor loop{"skiff-client"};
   HttpsClient client{connection.get()};
