@@ -70,7 +70,7 @@ absl::StatusOr<std::string> Field::Text(const std::string& fallback) const {
 
 absl::StatusOr<std::string> Field::Path(const std::string& fallback) const {
   SKIFF_ASSIGN_OR_RETURN(const std::string path, Text(fallback));
-  if (!absl::StartsWith(path, "/")) return Error("must be an absolute path");
+  if (!path.starts_with('/')) return Error("must be an absolute path");
   std::string clean = std::filesystem::path(path).lexically_normal();
   while (clean.size() > 1 && clean.back() == '/') clean.pop_back();
   return clean;
