@@ -69,9 +69,11 @@ absl::StatusOr<std::string> Field::Text(const std::string& fallback) const {
 }
 
 absl::StatusOr<std::string> Field::Path(const std::string& fallback) const {
-  SKIFF_ASSIGN_OR_RETURN(const std::string path, Text(fallback));
-  if (!path.starts_with('/')) return Error("must be an absolute path");
-  std::string clean = std::filesystem::path(path).lexically_normal();
+  const absl::StatusOr<std::string> text = Text(fallback);
+  SKIFF_RETURN_IF_ERROR(text.status());
+  const std::filesystem::path path(*text);
+  if (!path.is_absolute()) return Error("must be an absolute path");
+  std::string clean = path.lexically_normal();
   while (clean.size() > 1 && clean.back() == '/') clean.pop_back();
   return clean;
 }
