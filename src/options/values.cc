@@ -34,7 +34,9 @@ absl::Status ParseInteger(Text text, Integer* out,
                           Integer least = std::numeric_limits<Integer>::min(),
                           Integer most = std::numeric_limits<Integer>::max()) {
   Integer value = 0;
-  if (!absl::SimpleAtoi(text, &value) || value < least || value > most) {
+  const bool read = absl::StartsWithIgnoreCase(text, "0x") ? absl::SimpleHexAtoi(text, &value)
+                                                           : absl::SimpleAtoi(text, &value);
+  if (!read || value < least || value > most) {
     return IsNot(text, absl::StrCat("an integer from ", least, " to ", most));
   }
   *out = value;

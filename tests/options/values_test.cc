@@ -28,6 +28,7 @@ TEST_CASE("AValueIsParsedByItsType") {
       {"nodes", "-3", "-3"},
       {"pod_max_pids", "4294967296", "4294967296"},
       {"seed", "18446744073709551615", "18446744073709551615"},
+      {"seed", "0x2a", "42"},
       {"verbosity", "4", "4"},
       {"datastore.compaction_interval", "90", "1m30s"},
       {"datastore.compaction_interval", "0", "0"},
