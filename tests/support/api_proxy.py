@@ -85,7 +85,7 @@ class ApiProxy:
         if (answer := self.answer(head)) is None:
             return data
         body = json.dumps(answer[1]).encode()
-        client.sendall(b"HTTP/1.1 %d X\r\nContent-Type: application/json\r\n"
+        client.sendall(b"HTTP/1.1 %d X\r\nContent-Type: application/json\r\nRetry-After: 1\r\n"
                        b"Content-Length: %d\r\n\r\n%s" % (answer[0], len(body), body))
         self.on_answered()
         return b""

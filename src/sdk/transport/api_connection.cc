@@ -262,7 +262,9 @@ http::ClientRequest ApiConnection::RequestOf(const ApiCall& call,
 std::optional<absl::Duration> ApiConnection::RetryDelay(const http::ClientResponse& response,
                                                         const client::Credential& used,
                                                         Attempts* attempts) {
-  if (response.status == 429 && attempts->throttled++ < kMostThrottledAttempts) {
+  // Skiff also answers 429 when a disk is full, and then does not ask for a repetition.
+  if (response.status == 429 && !response.Header("Retry-After").empty() &&
+      attempts->throttled++ < kMostThrottledAttempts) {
     return kThrottledPause;
   }
   if (response.status == 401 && !std::exchange(attempts->renewed_credential, true) &&
