@@ -14,7 +14,7 @@ set(rooms ${exporting} skiff_harness skiff_extensions skiff_images skiff_datadir
   skiff_options
   skiff_loops skiff_node skiff_apiserver skiff_controllers skiff_scheduler
   skiff_network skiff_dns skiff_ingress skiff_runtime skiff_store skiff_streaming skiff_client
-  skiff_raft skiff_http skiff_cel skiff_api skiff_pch
+  skiff_raft skiff_grpc skiff_config skiff_http skiff_cel skiff_api skiff_pch
   skiff_dashboard skiff_proto skiff_base skiff_head_bytes)
 
 add_library(libskiff SHARED ${CMAKE_CURRENT_SOURCE_DIR}/../src/api/proto/pch.cc)

@@ -126,7 +126,12 @@ class InterruptionTest(BackEndTest):
 
     def test_only_the_same_request_completes_an_interrupted_submission(self):
         self.run_and_kill(f"""
-            cluster.patch = lambda *_: os.kill(os.getpid(), 9)
+            @skiff.admission("kill", ["jobs.batch"], verbs=["UPDATE"])
+            def kill(review):
+                if not review.object["spec"]["suspend"]:
+                    os.kill(os.getpid(), 9)
+            cluster.close()
+            cluster = skiff.Cluster({str(self.data)!r}, admission=[kill])
             cluster.run({IMAGE!r}, "cat", stdin="mine", name="cut")""")
         with self.open() as cluster:
             for stdin, suspended in ("other", True), ("mine", False):

@@ -1,4 +1,4 @@
-// The public calls that need no open cluster: offline snapshots and the host check.
+// The public calls that save and restore the snapshot of a cluster that is not open.
 #include <unistd.h>
 
 #include <cerrno>
@@ -7,12 +7,9 @@
 #include "base/clock.h"
 #include "base/host_call.h"
 #include "base/status.h"
-#include "base/user_namespace.h"
 #include "datadir/home.h"
 #include "datadir/store_path.h"
-#include "network/host_inspection.h"
 #include "operations/recovery/stopped_data_dir.h"
-#include "runtime/host_check.h"
 #include "server/membership/datastore.h"
 #include "server/membership/member_identity.h"
 #include "server/membership/members.h"
@@ -20,7 +17,6 @@
 #include "skiff/cluster.h"
 #include "store/member_note.h"
 #include "store/snapshot_file.h"
-#include "worker/rootless.h"
 
 namespace skiff {
 
@@ -86,32 +82,6 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
                          }));
   if (identity) SKIFF_RETURN_IF_ERROR(server::BeginLife(&*identity, data_dir));
   return SnapshotInfo{restored.revision, restored.objects, restored.bytes};
-}
-
-// Ordinary pods run without these features.
-static void AddIsolationChecks(std::vector<HostCheck>* out) {
-  for (const runtime::CheckResult& check : GuardHostCall(runtime::CheckIsolation)) {
-    out->push_back({check.name, check.ok, check.detail, check.remedy, /*optional=*/true});
-  }
-}
-
-std::vector<HostCheck> CheckHost() {
-  std::vector<HostCheck> out;
-  if (Rootless()) {
-    for (const runtime::CheckResult& check : GuardHostCall(worker::CheckRootless)) {
-      out.push_back({check.name, check.ok, check.detail, check.remedy, !out.empty()});
-    }
-    AddIsolationChecks(&out);
-    return out;
-  }
-  for (const runtime::CheckResult& check : GuardHostCall(runtime::CheckHost)) {
-    out.push_back({check.name, check.ok, check.detail, check.remedy});
-  }
-  for (const network::NetworkFinding& check : GuardHostCall(network::CheckHostNetwork)) {
-    out.push_back({check.name, check.ok, check.detail, check.remedy});
-  }
-  AddIsolationChecks(&out);
-  return out;
 }
 
 }  // namespace skiff
