@@ -4,15 +4,15 @@
 
 #include "check.h"
 
-typedef struct seen_records {
+typedef struct SeenRecords {
   skiff_logger* logger;
   int warnings;
   int above_warning;
   skiff_code replacing;
-} seen_records;
+} SeenRecords;
 
 static void count_record(void* context, int level, const char* component, const char* message) {
-  seen_records* seen = context;
+  SeenRecords* seen = context;
   if (level > 2) ++seen->above_warning;
   if (level != 2 || strcmp(component, "manifests") != 0 || !strstr(message, "broken.yaml")) return;
   ++seen->warnings;
@@ -36,7 +36,7 @@ static skiff_cluster* open_and_warn(const skiff_logger* logger) {
 }
 
 TEST(ACallbackGetsTheRecordsUpToItsLevelUntilItIsCleared) {
-  seen_records seen = {0};
+  SeenRecords seen = {0};
   OK(skiff_logger_new(2, count_record, &seen, &seen.logger, &error));
   skiff_cluster* cluster = open_and_warn(seen.logger);
   OK(skiff_cluster_close(&cluster, 1, &error));

@@ -11,10 +11,11 @@ import threading
 import unittest
 
 import grpc
-from images import image_case
 from support import image, lan, machines
 from support.hosts import EchoServer, eventually
 from support.real_cluster import PODS, SERVICES
+
+from images import image_case
 
 SERVER, WORKER, OUTSIDE = "2001:db8::a", "2001:db8::b", "2001:db8::c"
 REGISTRY = f"[{OUTSIDE}]:5000"

@@ -14,8 +14,9 @@ import zipfile
 
 import skiff
 import support
-from images import rootfs
 from support import ROOT, eventually
+
+from images import rootfs
 
 HOST = "192.0.2.1"  # Pods reach the index here.
 SOON = 300

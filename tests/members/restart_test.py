@@ -5,8 +5,9 @@ import re
 from pathlib import Path
 
 from namespaced import run
-from server import DIRECTORY, Server, join
 from support import eventually, isolate, require
+
+from server import DIRECTORY, Server, join
 
 PODS = "/api/v1/namespaces/default/pods"
 NODE = ("--nodes", "1", "--runtime", "process")

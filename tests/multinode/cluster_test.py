@@ -7,11 +7,12 @@ import signal
 import subprocess
 import unittest
 
-from images import image_case as images
 from support import eventually, image, lan
 from support.hosts import TCP, UDP, Answer, server_of
 from support.machines import PODS
 from support.real_cluster import SERVICES, pid_with, pids_with
+
+from images import image_case as images
 
 
 class FiveMachines(unittest.TestCase):

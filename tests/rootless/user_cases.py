@@ -14,9 +14,10 @@ import venv
 import warnings
 
 import skiff
-from images import image_case as images
 from support import SKIFF, start
 from support.hosts import PATIENCE, eventually
+
+from images import image_case as images
 
 HOME = pathlib.Path.home()
 IMAGE, IMAGE_FILE = "tools:test", HOME / "image.tar"
