@@ -121,8 +121,12 @@ absl::StatusOr<JobResult> WorkloadCalls::FinishJob(const ObjectRef& job, absl::D
 }
 
 absl::StatusOr<JobResult> WorkloadCalls::WaitJob(const ObjectRef& job, absl::Duration timeout) {
-  return AsSleeper([&] {
-    return AwaitJob(this, job, {.timeout = timeout, .explain = timeout > absl::ZeroDuration()});
+  const bool explain = timeout > absl::ZeroDuration();
+  return AsSleeper([&]() -> absl::StatusOr<JobResult> {
+    absl::StatusOr<JobResult> result =
+        AwaitJob(this, job, {.timeout = timeout, .explain = explain});
+    if (explain || !absl::IsDeadlineExceeded(result.status())) return result;
+    return WithParts([&](const OpenParts&) { return Told(result.status()); });
   });
 }
 
