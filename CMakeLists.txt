@@ -54,6 +54,8 @@ if(SKIFF_SANITIZE)
   if(SKIFF_SANITIZE STREQUAL "thread")
     # Protobuf's headers lay their classes out anew for it; Debian's library knows nothing of that.
     add_compile_options(-U__SANITIZE_THREAD__)
+    # Otherwise libstdc++ releases a shared_ptr in a way that the sanitizer reports as a race.
+    add_compile_definitions(_GLIBCXX_TSAN=1)
   endif()
 endif()
 if(SKIFF_FUZZ)
