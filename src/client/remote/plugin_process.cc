@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
@@ -88,7 +89,7 @@ std::vector<char*> PointersTo(std::vector<std::string>& words) {
 
 // The child stays in this process group, because a plugin may prompt on /dev/tty.
 absl::StatusOr<pid_t> SpawnPlugin(const PluginCommand& command, int out, int error) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string program, FindPluginProgram(command));
+  SKIFF_ASSIGN_OR_RETURN(std::string program, FindPluginProgram(command));
   posix_spawn_file_actions_t actions;
   posix_spawnattr_t attributes;
   posix_spawn_file_actions_init(&actions);
@@ -103,9 +104,6 @@ absl::StatusOr<pid_t> SpawnPlugin(const PluginCommand& command, int out, int err
   posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO);
   if (error >= 0) posix_spawn_file_actions_adddup2(&actions, error, STDERR_FILENO);
   posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  if (!command.directory.empty()) {
-    posix_spawn_file_actions_addchdir_np(&actions, command.directory.c_str());
-  }
   sigset_t signals;
   sigemptyset(&signals);
   posix_spawnattr_setsigmask(&attributes, &signals);
@@ -113,7 +111,14 @@ absl::StatusOr<pid_t> SpawnPlugin(const PluginCommand& command, int out, int err
   posix_spawnattr_setsigdefault(&attributes, &signals);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
   std::vector<std::string> words = command.arguments;
-  words.insert(words.begin(), command.program);
+  if (command.directory.empty()) {
+    words.insert(words.begin(), command.program);
+  } else {
+    // posix_spawn can change the directory only since glibc 2.29, and the packages run on 2.28.
+    if (access(program.c_str(), X_OK) != 0) return ErrnoStatus(errno, "cannot start it");
+    words.insert(words.begin(), {"sh", "-c", R"(cd -- "$0" && exec "$@")", command.directory,
+                                 std::exchange(program, "/bin/sh")});
+  }
   std::vector<std::string> environment = PluginEnvironment(command);
   pid_t pid = 0;
   const int failure = posix_spawn(&pid, program.c_str(), &actions, &attributes,
