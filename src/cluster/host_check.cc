@@ -1,8 +1,9 @@
 // CheckHost: what this host allows, without a cluster.
+#include "runtime/host_check.h"
+
 #include "base/host_call.h"
 #include "base/user_namespace.h"
 #include "network/host_inspection.h"
-#include "runtime/host_check.h"
 #include "skiff/cluster.h"
 #include "worker/rootless.h"
 

@@ -117,7 +117,8 @@ def reaper_and_timer():
     signal.signal(signal.SIGALRM, lambda *_: None)  # Python does not set SA_RESTART.
     signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
     try:
-        CHECK.assertEqual(check_host_features(), features)
+        for _ in range(10):  # A signal must hit a system call of a check.
+            CHECK.assertEqual(check_host_features(), features)
         with skiff.Cluster("data", listen="127.0.0.1:0") as cluster:
             run_real_pods(cluster)
             join(cluster).close()

@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
+#include "base/load_bpf.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 
@@ -41,8 +42,7 @@ absl::Status MarkSocketsOfCgroup(const std::string& cgroup, uint32_t mark) {
   request.insns = reinterpret_cast<uint64_t>(code);
   request.insn_cnt = std::size(code);
   request.license = reinterpret_cast<uint64_t>("Apache-2.0");
-  const UniqueFd program(
-      static_cast<int>(syscall(SYS_bpf, BPF_PROG_LOAD, &request, sizeof request)));
+  const UniqueFd program(LoadBpfProgram(&request));
   if (!program.valid()) return ErrnoStatus(errno, "load a BPF program for sockets");
   const UniqueFd group(open(cgroup.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!group.valid()) return ErrnoStatus(errno, cgroup);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/load_bpf.h"
 #include "base/status.h"
 
 namespace skiff::runtime {
@@ -108,7 +109,7 @@ absl::StatusOr<DeviceFilter> DeviceFilter::Load(const std::vector<Device>& assig
   attributes.insn_cnt = static_cast<uint32_t>(program.size());
   attributes.license = reinterpret_cast<uint64_t>("Apache-2.0");
   DeviceFilter out;
-  out.program_.Reset(Bpf(BPF_PROG_LOAD, &attributes));
+  out.program_.Reset(LoadBpfProgram(&attributes));
   if (!out.program_.valid()) {
     return absl::FailedPreconditionError(
         absl::StrCat("the kernel takes no device filter for a cgroup: ", strerror(errno)));
