@@ -1,6 +1,7 @@
 """What a connection does about broken connections, throttling, credentials, proxies and rights."""
 import asyncio
 import base64
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -122,8 +123,10 @@ class FaultTest(unittest.TestCase):
         self.addCleanup(ended.set)
         next(job.follow_logs())
         self.proxy.answer = stall
-        with self.assertRaisesRegex(skiff.UnavailableError, "closed"):
-            self.remote.exec(f"job/{job.name}", "true")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            opening = pool.submit(self.remote.exec, f"job/{job.name}", "true")
+            with self.assertRaisesRegex(skiff.UnavailableError, "closed"):
+                opening.result(45)  # The handshake's own timeout gives the same error after 60.
 
     def test_a_log_pauses_for_its_reader(self):
         pieces, sent = 100, []
