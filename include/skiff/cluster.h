@@ -33,6 +33,7 @@
 #include "skiff/connect.h"
 #include "skiff/extend.h"
 #include "skiff/faults.h"
+#include "skiff/files.h"
 #include "skiff/images.h"
 #include "skiff/log.h"
 #include "skiff/members.h"
@@ -206,6 +207,10 @@ struct ClusterOptions {
 
   // Gets the log, whatever `verbosity` is; see skiff/log.h. Null: none.
   std::shared_ptr<LogReceiver> log = {};
+
+  // A YAML file that names an S3 bucket for Jobs' files (docs/files.md), read at the start. Give
+  // every member the same one. Empty: the files are in the data directory.
+  std::string blob_config;
 };
 
 // One series of a metric, for Cluster::PublishMetric.
@@ -296,7 +301,7 @@ struct RunOptions {
   std::map<std::string, std::string> annotations = {};  // Of the pod.
 
   // docs/run.md describes the rest. Relative paths start at the working directory.
-  std::map<std::string, std::string> files = {};  // Path and content; with stdin, 32 MiB at most.
+  std::map<std::string, std::string> files = {};  // Path and content; see also `inputs`.
   std::optional<std::string> stdin_data = {};
   std::vector<std::string> outputs = {};  // Files and directories, for JobOutput::files.
   std::string workdir = {};               // Empty: /work if a path is relative, or the image's.
@@ -321,6 +326,12 @@ struct RunOptions {
   std::string queue = {};
   int priority = 0;
   std::string queue_user = {};
+
+  // As `files` and `stdin_data`, from any source (skiff/files.h). With the output of another Job
+  // among them, this Job waits for that one.
+  std::map<std::string, Input> inputs = {};
+  std::optional<Input> stdin_input = {};
+  ProgressCallback progress = {};  // For the upload of the inputs.
 };
 
 class Job;  // skiff/jobs.h
@@ -619,6 +630,30 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
 
   // The namespace of a connection's context or pod; "default" for an embedded cluster.
   virtual std::string default_namespace() const { return "default"; }
+
+  // Stores bytes, a file, a tree or a stream (skiff/files.h) for many Jobs and sandboxes. It is
+  // durable when the call returns, and an error leaves nothing. kResourceExhausted: the namespace's
+  // quota, or a full disk. kInvalidArgument: a tree has too many entries or levels, a special file,
+  // or a link that leads out of it. kUnimplemented: the cluster cannot store blobs, and why.
+  virtual absl::StatusOr<Upload> UploadFile(const Input& /*source*/,
+                                            const UploadOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this cluster takes no uploads");
+  }
+  // kNotFound.
+  virtual absl::StatusOr<Upload> FindUpload(const std::string& /*name*/,
+                                            const std::string& /*name_space*/ = "default") {
+    return absl::UnimplementedError("this cluster takes no uploads");
+  }
+  // Sorted by name.
+  virtual absl::StatusOr<std::vector<Upload>> ListUploads(
+      const std::string& /*name_space*/ = "default") {
+    return absl::UnimplementedError("this cluster takes no uploads");
+  }
+  // The space comes back within seconds once no Job or sandbox has the content. kNotFound.
+  virtual absl::Status DeleteUpload(const std::string& /*name*/,
+                                    const std::string& /*name_space*/ = "default") {
+    return absl::UnimplementedError("this cluster takes no uploads");
+  }
 };
 
 }  // namespace skiff

@@ -22,7 +22,8 @@ struct JobOutput : JobResult {
   std::string output;  // The log of the last container; empty if it has none.
   std::string out;     // The part of it that went to standard output,
   std::string err;     // and to standard error. On another Kubernetes, `out` has both.
-  // By path: the content of each output file, and why the other outputs were not returned.
+  // By path: the content of the output files, up to 32 MiB and 10,000 files, and why the other
+  // outputs were not returned. Job::SaveOutputs and Job::Open have no such limit.
   std::map<std::string, std::string> files;
   std::map<std::string, std::string> file_errors;
   // Empty if `output`, `out` and `err` are whole; otherwise what they lack, and why.
@@ -50,6 +51,22 @@ class SKIFF_EXPORT Job {
   absl::StatusOr<JobResult> Cancel(absl::Duration timeout) const;
   // The log so far of the newest pod that has started; empty if there is none.
   absl::StatusOr<std::string> Logs(const std::string& container = "") const;
+
+  // Names a file or directory among this Job's outputs, as an input of another Job.
+  Input Output(std::string path) const {
+    return {Input::Kind::kJobOutput, std::move(path), nullptr, ref_.name, ref_.name_space};
+  }
+  // Copies the outputs of the last attempt into `directory`, which is created; an absolute path
+  // goes below it too. Each file appears whole or not at all, and replaces an existing one.
+  // kFailedPrecondition: the Job has not ended. kResourceExhausted: the caller's disk is full.
+  // kDataLoss: a checksum is wrong.
+  absl::StatusOr<SavedOutputs> SaveOutputs(const std::string& directory,
+                                           const ProgressCallback& progress = {}) const;
+  // Opens one output file, by its key in JobOutput::files. kNotFound: there is no such output, and
+  // why. kInvalidArgument: it is a directory or a link. kFailedPrecondition: the Job has not ended.
+  absl::StatusOr<std::unique_ptr<FileReader>> Open(const std::string& path) const;
+  // Deletes the Job with its pods, log and files, and does not wait for running pods to stop.
+  absl::Status Delete() const { return cluster_->Delete(ref_); }
 
  private:
   Cluster* cluster_;

@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "skiff/files.h"
 #include "skiff/types.h"
 
 namespace skiff {
@@ -47,6 +48,8 @@ struct SandboxOptions {
   absl::Duration start_timeout = absl::Minutes(5);  // For a node and the image.
   std::map<std::string, std::string> labels = {};
   std::string pod_patch = {};  // A strategic merge patch for the pod, in JSON.
+  // By path, the uploads that the sandbox begins with. It may change its own copy.
+  std::map<std::string, Upload> files = {};
 };
 
 struct TerminalSize {
@@ -198,6 +201,17 @@ class SKIFF_EXPORT Sandbox {
 
   // Kills every process and deletes the pod with its files; waits for that. OK if it is gone.
   virtual absl::Status Terminate() = 0;
+
+  // As WriteFile, from a stream of any length.
+  virtual absl::Status WriteStream(const std::string& /*path*/, const ReadCallback& /*read*/,
+                                   const FileOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this sandbox takes no streams");
+  }
+  // Opens a file of any size for reading; `max_bytes` does not apply.
+  virtual absl::StatusOr<std::unique_ptr<FileReader>> OpenFile(
+      const std::string& /*path*/, const FileOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this sandbox has no streams");
+  }
 };
 
 }  // namespace skiff

@@ -1,7 +1,7 @@
 skiff_room(node
            DIRS config containers csi devices eviction logs plugins pods probes stats status
                 termination volumes
-           DEPS skiff_network skiff_runtime skiff_client skiff_config skiff_grpc)
+           DEPS skiff_blobs skiff_network skiff_runtime skiff_client skiff_config skiff_grpc)
 target_compile_definitions(skiff_node PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")
 
 # The messages of the plugin protocols: DIR/NAME.proto becomes "node/DIR/NAME.pb.h". Include such a

@@ -16,21 +16,23 @@ BELOW = {
     "runtime": "http base",
     "store": "grpc raft api http base",
     "client": "api http base",
+    "blobs": "runtime client config api http base",
     "streaming": "client api http base",
     "dashboard": "client api http base",
     "apiserver": "store client cel config api http base",
     "controllers": "client api base",
     "scheduler": "client api base",
     "network": "client api http base",
-    "node": "network runtime client config grpc api http base",
+    "node": "blobs network runtime client config grpc api http base",
     "loops": "client http base",
     "datadir": "network runtime api base",
-    "sdk": "node apiserver loops runtime client api http base",
+    "sdk": "blobs node apiserver loops runtime client api http base",
     "images": "sdk node apiserver loops runtime client api http base",
-    "worker": "sdk datadir node apiserver network loops runtime client streaming api http base",
+    "worker": "sdk blobs datadir node apiserver network loops runtime client streaming api http "
+              "base",
     "extensions": "sdk apiserver controllers scheduler loops client api base",
     "server": "worker images sdk datadir node apiserver controllers scheduler network loops store "
-              "client runtime streaming raft api http base",
+              "blobs client runtime streaming raft api http base",
 }
 BELOW["operations"] = "server config " + BELOW["server"]
 BELOW["harness"] = "server extensions " + BELOW["server"]

@@ -1,0 +1,1 @@
+skiff_room(blobs DEPS skiff_client skiff_config skiff_runtime)
