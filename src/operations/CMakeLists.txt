@@ -1,1 +1,1 @@
-skiff_room(operations DIRS admin backups manifests recovery DEPS skiff_server PkgConfig::expat)
+skiff_room(operations DIRS admin backups manifests recovery DEPS skiff_blobs skiff_server)

@@ -52,6 +52,8 @@ constexpr Option kBasicOptions[] = {
      "[Manifests and images](manifest-directory.md) to apply at the start and on change"},
     {"backup_config", kOfCluster<&C::backup_config>, kCluster, "--backup-config FILE",
      "The schedule, retention and destination of [backups](backups.md)"},
+    {"blob_config", kOfCluster<&C::blob_config>, kCluster, "--blob-config FILE",
+     "An [S3 bucket](files.md#s3) for the files of Jobs, in place of the data directory"},
 };
 
 constexpr Option kNodeOptions[] = {

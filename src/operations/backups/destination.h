@@ -36,7 +36,7 @@ class BackupDestination {
 // `cancellation` may be null, and otherwise outlives the destination.
 std::unique_ptr<BackupDestination> OpenBackupDestination(const BackupConfig& config,
                                                          http::Cancellation* cancellation);
-std::unique_ptr<BackupDestination> OpenS3Destination(S3Config config,
+std::unique_ptr<BackupDestination> OpenS3Destination(blobs::S3Config config,
                                                      http::Cancellation* cancellation);
 
 }  // namespace skiff::operations

@@ -1,11 +1,11 @@
-#include "operations/backups/s3_document.h"
+#include "blobs/s3/s3_document.h"
 
 #include <catch2/catch.hpp>
 
 #include "absl/strings/str_join.h"
-#include "operations/backups/s3_response.h"
+#include "blobs/s3/s3_response.h"
 
-namespace skiff::operations {
+namespace skiff::blobs {
 namespace {
 
 TEST_CASE("the keys of an S3 listing are read as XML") {
@@ -65,4 +65,4 @@ TEST_CASE("an S3 error says whether to repeat the request") {
 }
 
 }  // namespace
-}  // namespace skiff::operations
+}  // namespace skiff::blobs

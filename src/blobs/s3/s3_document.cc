@@ -1,4 +1,4 @@
-#include "operations/backups/s3_document.h"
+#include "blobs/s3/s3_document.h"
 
 #include <expat.h>
 
@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "http/parser.h"
 
-namespace skiff::operations {
+namespace skiff::blobs {
 
 S3Document::S3Document(absl::string_view xml) {
   const std::unique_ptr<XML_ParserStruct, decltype(&XML_ParserFree)> owner(
@@ -74,4 +74,4 @@ std::vector<std::string> S3Document::ListedNames(absl::string_view name) const {
   return names;
 }
 
-}  // namespace skiff::operations
+}  // namespace skiff::blobs

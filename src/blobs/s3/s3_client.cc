@@ -1,11 +1,11 @@
-#include "operations/backups/s3_client.h"
+#include "blobs/s3/s3_client.h"
 
 #include <curl/curl.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
 #include <algorithm>
-#include <tuple>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
@@ -16,16 +16,15 @@
 #include "base/clock.h"
 #include "base/percent_encode.h"
 #include "base/status.h"
-#include "operations/backups/s3_document.h"
-#include "operations/backups/s3_response.h"
+#include "blobs/s3/s3_document.h"
+#include "blobs/s3/s3_response.h"
+#include "config/document.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/staging.h"
 
-namespace skiff::operations {
+namespace skiff::blobs {
 namespace {
 
-// The delays between these attempts add up to 16 seconds.
-constexpr int kS3Attempts = 8;
 constexpr Backoff kS3Backoff{absl::Milliseconds(250), absl::Seconds(4)};
 constexpr int kLongestS3RetryAfterSeconds = 30;
 
@@ -71,59 +70,92 @@ absl::Duration S3RetryDelay(int attempt, const absl::StatusOr<http::ClientRespon
 
 }  // namespace
 
-S3Client::S3Client(S3Config config, http::Cancellation* cancellation)
-    : config_(std::move(config)), cancellation_(cancellation), http_(S3HttpOptions(config_)) {
-  ReloadCredentials().IgnoreError();  // It is reported if the former credentials are rejected.
+std::optional<absl::Duration> S3ClockOffset(const http::ClientResponse& response) {
+  const time_t server_time = curl_getdate(response.Header("Date").c_str(), nullptr);
+  if (server_time <= 0) return std::nullopt;
+  return absl::FromTimeT(server_time) - SystemClock().Now();
 }
 
 absl::StatusOr<http::ClientResponse> S3Client::Call(const S3Request& request) {
-  const int attempts = std::exchange(exhausted_, false) ? 2 : kS3Attempts;
+  const int attempts = std::exchange(exhausted_, false) ? 2 : connection_->patience().attempts;
   for (int attempt = 1;; ++attempt) {
-    auto response = http_.Do(Signed(request), {}, &cancellation_);
+    std::string signed_by;
+    auto response = connection_->Send(request, &signed_by, &cancellation_);
     if (response.ok() && S3Succeeded(request, *response)) return response;
-    absl::Status error = response.ok() ? HandleRejection(*response) : response.status();
+    absl::Status error =
+        response.ok() ? connection_->HandleRejection(*response, signed_by) : response.status();
     if (absl::IsDeadlineExceeded(error)) error = absl::UnavailableError(error.message());
     if (absl::IsUnavailable(error)) {
       if (attempt < attempts && cancellation_.Sleep(S3RetryDelay(attempt, response))) continue;
       exhausted_ = true;
     }
-    return Annotate(error, absl::StrCat(request.method, " ", config_.endpoint, "/", config_.bucket,
-                                        "/", request.key));
+    return Annotate(error, absl::StrCat(request.method, " ", config().endpoint, "/",
+                                        config().bucket, "/", request.key));
   }
 }
 
-absl::Status S3Client::HandleRejection(const http::ClientResponse& response) {
-  const time_t server_time = curl_getdate(response.Header("Date").c_str(), nullptr);
-  if (S3Document(response.body).First("Code") == "RequestTimeTooSkewed" && server_time > 0) {
-    clock_offset_ = absl::FromTimeT(server_time) - SystemClock().Now();
+std::string S3Connection::Signer::Credentials() const {
+  return absl::StrCat(access_key_id, "\n", secret_access_key, "\n", session_token);
+}
+
+S3Connection::S3Connection(S3Config config, S3Patience patience)
+    : config_(std::move(config)),
+      patience_(patience),
+      http_(S3HttpOptions(config_)),
+      signer_{config_.access_key_id, config_.secret_access_key, config_.session_token, {}} {
+  ReloadCredentials().IgnoreError();  // It is reported if the former credentials are rejected.
+}
+
+S3Connection::Signer S3Connection::CurrentSigner() {
+  const MutexLock lock(&mutex_);
+  return signer_;
+}
+
+absl::StatusOr<http::ClientResponse> S3Connection::Send(const S3Request& request,
+                                                        std::string* signed_by,
+                                                        http::Cancellation* cancellation) {
+  const Signer signer = CurrentSigner();
+  *signed_by = signer.Credentials();
+  return http_.Do(Signed(request, signer), {}, cancellation);
+}
+
+absl::Status S3Connection::HandleRejection(const http::ClientResponse& response,
+                                           const std::string& signed_by) {
+  const std::optional<absl::Duration> offset = S3ClockOffset(response);
+  if (offset && S3Document(response.body).First("Code") == "RequestTimeTooSkewed") {
+    const MutexLock lock(&mutex_);
+    signer_.clock_offset = *offset;
   }
   absl::Status error = S3Error(response);
   // Servers differ in the codes that they use for expired and revoked credentials.
   if (response.status != 400 && response.status != 401 && response.status != 403) return error;
-  const absl::StatusOr<bool> renewed = ReloadCredentials();
-  if (!renewed.ok()) {
-    return {error.code(), absl::StrCat(error.message(), "; cannot read the credentials again: ",
-                                       renewed.status().message())};
+  if (const absl::Status reloaded = ReloadCredentials(); !reloaded.ok()) {
+    return {
+        error.code(),
+        absl::StrCat(error.message(), "; cannot read the credentials again: ", reloaded.message())};
   }
-  return *renewed ? absl::UnavailableError(error.message()) : error;
+  const bool renewed = CurrentSigner().Credentials() != signed_by;
+  return renewed ? absl::UnavailableError(error.message()) : error;
 }
 
-absl::StatusOr<bool> S3Client::ReloadCredentials() {
-  if (config_.source_file.empty()) return false;
-  SKIFF_ASSIGN_OR_RETURN(BackupConfig current, ReadBackupConfig(config_.source_file));
-  if (current.s3.endpoint != config_.endpoint || current.s3.bucket != config_.bucket) {
-    return absl::FailedPreconditionError(config_.source_file +
+absl::Status S3Connection::ReloadCredentials() {
+  const std::string& file = config_.source_file;
+  if (file.empty()) return absl::OkStatus();
+  const absl::StatusOr<api::JsonValue> document = config::ReadDocument(file);
+  SKIFF_RETURN_IF_ERROR(Annotate(document.status(), file));
+  const absl::StatusOr<S3Config> current = ReadS3Section(config::Field(&*document, ""), file);
+  SKIFF_RETURN_IF_ERROR(Annotate(current.status(), file));
+  if (current->endpoint != config_.endpoint || current->bucket != config_.bucket) {
+    return absl::FailedPreconditionError(file +
                                          " now names another destination; restart Skiff to use it");
   }
-  const auto credentials = [](S3Config& of) {
-    return std::tie(of.access_key_id, of.secret_access_key, of.session_token);
-  };
-  if (credentials(config_) == credentials(current.s3)) return false;
-  credentials(config_) = credentials(current.s3);
-  return true;
+  const MutexLock lock(&mutex_);
+  signer_ = {current->access_key_id, current->secret_access_key, current->session_token,
+             signer_.clock_offset};
+  return absl::OkStatus();
 }
 
-http::ClientRequest S3Client::Signed(const S3Request& call) const {
+http::ClientRequest S3Connection::Signed(const S3Request& call, const Signer& signer) const {
   const size_t host_at = config_.endpoint.find("//") + 2;
   const std::string host =
       (config_.virtual_hosted ? config_.bucket + "." : "") + config_.endpoint.substr(host_at);
@@ -133,11 +165,11 @@ http::ClientRequest S3Client::Signed(const S3Request& call) const {
       absl::StrJoin(call.query, "&", [](std::string* out, const auto& one) {
         absl::StrAppend(out, one.first, "=", PercentEncode(one.second, "-._~"));
       });
-  const std::string time =
-      absl::FormatTime("%Y%m%dT%H%M%SZ", SystemClock().Now() + clock_offset_, absl::UTCTimeZone());
+  const std::string time = absl::FormatTime(
+      "%Y%m%dT%H%M%SZ", SystemClock().Now() + signer.clock_offset, absl::UTCTimeZone());
   const std::string body_hash = S3Hash(call.body);
   S3Fields headers = {{"host", host}, {"x-amz-content-sha256", body_hash}, {"x-amz-date", time}};
-  if (!config_.session_token.empty()) headers["x-amz-security-token"] = config_.session_token;
+  if (!signer.session_token.empty()) headers["x-amz-security-token"] = signer.session_token;
   // A bucket with Object Lock rejects an upload without a checksum. Unlike x-amz-checksum-*, this
   // header is known to every S3-compatible server.
   if (const std::string md5 = call.method == "PUT" ? S3ContentMd5(call.body) : ""; !md5.empty()) {
@@ -149,7 +181,7 @@ http::ClientRequest S3Client::Signed(const S3Request& call) const {
                                              absl::StrJoin(headers, "\n", absl::PairFormatter(":")),
                                              "\n\n", names, "\n", body_hash);
   const std::string scope = time.substr(0, 8) + "/" + config_.region + "/s3/aws4_request";
-  std::string secret = "AWS4" + config_.secret_access_key;
+  std::string secret = "AWS4" + signer.secret_access_key;
   for (const absl::string_view step : absl::StrSplit(scope, '/')) secret = S3Hmac(secret, step);
   const std::string signature = absl::BytesToHexString(S3Hmac(
       secret, absl::StrCat("AWS4-HMAC-SHA256\n", time, "\n", scope, "\n", S3Hash(canonical))));
@@ -159,14 +191,15 @@ http::ClientRequest S3Client::Signed(const S3Request& call) const {
                              parameters.empty() ? "" : "?", parameters);
   request.headers = {headers.begin(), headers.end()};
   request.headers.emplace_back(
-      "Authorization", absl::StrCat("AWS4-HMAC-SHA256 Credential=", config_.access_key_id, "/",
+      "Authorization", absl::StrCat("AWS4-HMAC-SHA256 Credential=", signer.access_key_id, "/",
                                     scope, ", SignedHeaders=", names, ", Signature=", signature));
   if (!call.range.empty()) request.headers.emplace_back("Range", call.range);
   request.borrowed_body = call.body;
   // The upload counts as a stall, so it gets a second for each 16 KiB.
-  request.stall_timeout = absl::Seconds(60 + static_cast<int64_t>(call.body.size() >> 14));
+  request.stall_timeout =
+      patience_.stall_timeout + absl::Seconds(static_cast<int64_t>(call.body.size() >> 14));
   request.max_body_bytes = 64 << 20;
   return request;
 }
 
-}  // namespace skiff::operations
+}  // namespace skiff::blobs

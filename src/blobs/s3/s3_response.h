@@ -6,10 +6,10 @@
 #include "absl/status/status.h"
 #include "http/client.h"
 
-namespace skiff::operations {
+namespace skiff::blobs {
 
 // Returns the error of a failed request, whose status may be 200. kUnavailable: repeat the request.
 // kNotFound: the key or upload does not exist. kOutOfRange: the range is beyond the object's end.
 absl::Status S3Error(const http::ClientResponse& response);
 
-}  // namespace skiff::operations
+}  // namespace skiff::blobs

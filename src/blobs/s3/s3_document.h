@@ -8,7 +8,7 @@
 
 #include "absl/strings/string_view.h"
 
-namespace skiff::operations {
+namespace skiff::blobs {
 
 class S3Document {
  public:
@@ -34,4 +34,4 @@ class S3Document {
   std::vector<size_t> open_;  // The indexes of the elements that have not ended.
 };
 
-}  // namespace skiff::operations
+}  // namespace skiff::blobs

@@ -1,10 +1,10 @@
-#include "operations/backups/s3_response.h"
+#include "blobs/s3/s3_response.h"
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "operations/backups/s3_document.h"
+#include "blobs/s3/s3_document.h"
 
-namespace skiff::operations {
+namespace skiff::blobs {
 namespace {
 
 // These codes are temporary whatever the status is.
@@ -21,7 +21,7 @@ constexpr absl::string_view kTemporaryS3Codes[] = {
 std::string S3Remedy(const http::ClientResponse& response, const S3Document& body) {
   const std::string code = body.First("Code");
   if (code == "ExpiredToken" || code == "TokenRefreshRequired") {
-    return " (write new credentials to the backup configuration or to its s3.credentialsFile)";
+    return " (write new credentials to the configuration file or to its s3.credentialsFile)";
   }
   if (code == "InvalidObjectState") return " (restore it from the archive storage class first)";
   if (response.status / 100 != 3 && code != "AuthorizationHeaderMalformed") return "";
@@ -52,4 +52,4 @@ absl::Status S3Error(const http::ClientResponse& response) {
   return temporary ? absl::UnavailableError(text) : absl::FailedPreconditionError(text);
 }
 
-}  // namespace skiff::operations
+}  // namespace skiff::blobs
