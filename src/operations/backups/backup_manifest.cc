@@ -94,6 +94,7 @@ std::string BackupManifest::Encode() const {
   out.Member("errors") = BackupTextList(errors);
   out.Member("warnings") = BackupTextList(warnings);
   out.Member("missingImages") = BackupTextList(missing_images);
+  if (!empty_blobs.empty()) out.Member("emptyBlobs") = BackupTextList(empty_blobs);
   out.Member("missing") = JsonValue::Object();
   for (const auto& [kind, count] : missing)
     out.Member("missing").Member(kind) = JsonValue::Number(count);
@@ -138,6 +139,7 @@ absl::StatusOr<BackupManifest> BackupManifest::Decode(absl::string_view text) {
   out.errors = BackupTexts(json.Member("errors"));
   out.warnings = BackupTexts(json.Member("warnings"));
   out.missing_images = BackupTexts(json.Member("missingImages"));
+  out.empty_blobs = BackupTexts(json.Member("emptyBlobs"));
   // An older release recorded only the warnings.
   for (const std::string& warning : out.warnings) {
     if (warning.ends_with("it is no local-path volume of a node")) ++out.missing["volume"];

@@ -5,6 +5,7 @@
 //   pvc-UID.tar.gz      the files of one volume
 //   images.json         the configs and names of loaded images
 //   layer-HEX.tar.gz    a layer of those images
+//   blob-NAMESPACE.NAME a blob, as a server stores it
 //   backup.json         the manifest, with the size and SHA-256 of each file; written last
 //
 // Threads: any. Calls that take a destination block.
@@ -59,7 +60,8 @@ struct BackupManifest {
   std::vector<std::string> errors;  // Each makes the backup partial.
   std::vector<std::string> warnings;
   std::vector<std::string> missing_images;  // Workloads use them; most come from a registry.
-  // How many errors and warnings name something that it lacks, by "volume", "image" or "hook".
+  std::vector<std::string> empty_blobs;     // Named like files, which cannot be empty.
+  // How many things it lacks, by "volume", "image", "blob" or "hook".
   std::map<std::string, int> missing;
 
   // An omission makes the backup incomplete, and an error makes it partial.

@@ -18,6 +18,7 @@
 #include "datadir/store_path.h"
 #include "datadir/unfinished_restore.h"
 #include "node/volumes/storage_volumes.h"
+#include "operations/backups/backup_blobs.h"
 #include "operations/backups/volume_unpacker.h"
 #include "operations/recovery/stopped_data_dir.h"
 #include "runtime/file_tree.h"
@@ -146,6 +147,7 @@ class BackupRestore {
     if (whole()) {
       SKIFF_RETURN_IF_ERROR(ReadAuthority());
       SKIFF_RETURN_IF_ERROR(StageSnapshot());
+      SKIFF_RETURN_IF_ERROR(StageBackupBlobs(destination_, manifest_, staging_));
     }
     for (const BackupVolume& volume : volumes_) {
       SKIFF_RETURN_IF_ERROR(Annotate(StageVolume(volume), "claim " + volume.claim));
@@ -240,7 +242,11 @@ class BackupRestore {
 
   absl::Status Publish() {
     std::vector<std::string> created;
-    if (whole()) created = {"store", store::RestoreInProgress("store"), "member", "network.json"};
+    if (whole()) {
+      created = NewBlobPaths(dir_);
+      created.insert(created.end(),
+                     {"store", store::RestoreInProgress("store"), "member", "network.json"});
+    }
     if (!authority_.key_pem.empty() && result_.member.empty()) {
       created.insert(created.end(), {"pki/ca.key", "pki/ca.crt"});
     }
@@ -256,6 +262,7 @@ class BackupRestore {
         return rename(from.c_str(), to.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, to);
       }));
     }
+    if (whole()) SKIFF_RETURN_IF_ERROR(PublishBackupBlobs(staging_, dir_));
     SKIFF_RETURN_IF_ERROR(SyncFileSystemOf(dir_));
     if (!whole()) return absl::OkStatus();
     SKIFF_RETURN_IF_ERROR(PublishAuthority());

@@ -7,6 +7,7 @@
 #include "base/elastic_pool.h"
 #include "base/read_file.h"
 #include "node/containers/container_export.h"
+#include "operations/backups/backup_blobs.h"
 #include "operations/backups/backup_files.h"
 #include "operations/backups/backup_hooks.h"
 #include "operations/backups/backup_images.h"
@@ -28,6 +29,8 @@ class BackupWriter {
   absl::StatusOr<BackupManifest> Write() {
     SKIFF_RETURN_IF_ERROR(StoreSnapshot());
     SKIFF_RETURN_IF_ERROR(StoreAuthority());
+    SKIFF_RETURN_IF_ERROR(StoreBackupBlobs(job_, &manifest_));
+    job_.blob_pause->reset();
     const BackupInventory inventory = TakeBackupInventory(job_.state);
     for (const auto& [source, use] : inventory.inline_volumes) {
       manifest_.AddOmission("volume",

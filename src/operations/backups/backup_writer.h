@@ -1,4 +1,5 @@
-// Writes one backup: the snapshot, the CA, the volumes between their hooks, and the loaded images.
+// Writes one backup: the snapshot, the CA, the blobs, the loaded images, and the volumes between
+// their hooks.
 //
 // Threads: any but an event loop; blocks.
 #pragma once
@@ -20,6 +21,8 @@ struct BackupJob {
   BackupName id;
   bool images;
   std::string warning;  // For the manifest; may be empty.
+  // Keeps the blobs of `state` from being deleted. The writer resets it once it has them.
+  std::shared_ptr<void>* blob_pause;
 };
 
 // A volume that cannot be read, or a failed hook, is an entry of the manifest's `errors`. After an

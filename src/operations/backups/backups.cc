@@ -158,7 +158,7 @@ class ScheduledBackups final : public Backups {
   }
 
   void SetMetrics(BackupStatus status) const {
-    for (const char* kind : {"volume", "image", "hook"}) {
+    for (const char* kind : {"volume", "image", "blob", "hook"}) {
       sources_.metrics
           ->Gauge("skiff_backup_missing_items", "What the cluster's last backup lacks.",
                   {{"kind", kind}})
@@ -275,10 +275,12 @@ class ScheduledBackups final : public Backups {
     }
     const BackupName id{clock_.Now(), ClusterId(), origin_, member_};
     if (id.cluster.empty()) return absl::UnavailableError("namespace kube-system does not exist");
+    auto blob_pause = sources_.blobs == nullptr ? nullptr : sources_.blobs->PauseDeletion();
     const auto state = sources_.control_plane->store().snapshot();
     attempts->outcome = BackupOutcome::kFailed;
-    absl::StatusOr<BackupManifest> made = WriteBackup(
-        {sources_, *state, destination.get(), &stop_, home_, id, config_.images, mount_.Warning()});
+    absl::StatusOr<BackupManifest> made =
+        WriteBackup({sources_, *state, destination.get(), &stop_, home_, id, config_.images,
+                     mount_.Warning(), &blob_pause});
     // The disk may have been unmounted between two files.
     if (const absl::Status mounted = mount_.Check(); !mounted.ok()) made = mounted;
     if (!made.ok()) {

@@ -11,6 +11,7 @@
 #include "base/executor.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "blobs/backup_access.h"
 #include "client/node_api.h"
 #include "runtime/image/image_store.h"
 #include "skiff/cluster.h"
@@ -31,6 +32,7 @@ struct BackupSources {
   Metrics* metrics = nullptr;
   store::SecretKeys keys;
   TlsIdentity api_authority;
+  blobs::BackupAccess* blobs = nullptr;  // Null: the cluster has none.
 };
 
 class Backups {
