@@ -8,6 +8,7 @@
 #include "controllers/ingress/ingress_status.h"
 #include "controllers/node/feature_eviction.h"
 #include "controllers/node/node_ipam.h"
+#include "controllers/pipeline/pipeline_controller.h"
 #include "controllers/pod_certificates.h"
 #include "controllers/queue/queue_controller.h"
 #include "controllers/storage/storage_controllers.h"
@@ -22,6 +23,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"flow-schema-status-controller", MakeFlowSchemaStatusController},
       {"horizontal-pod-autoscaler", MakeHorizontalPodAutoscaler},
       {"ingress-status-controller", MakeIngressStatusController},
+      {"job-pipeline-controller", MakeJobPipelineController},
       {"job-queue-controller", MakeJobQueueController},
       {"kube-apiserver-serving-clustertrustbundle-publisher-controller",
        MakeServingBundlePublisher},

@@ -8,6 +8,8 @@
 #include "api/conditions.h"
 #include "api/same.h"
 #include "api/time.h"
+#include "client/job_failure.h"
+#include "client/run_data.h"
 #include "client/run_protocol.h"
 #include "controllers/job_pods.h"
 #include "controllers/pod_template.h"
@@ -163,6 +165,12 @@ class Round {
       if (!status_->has_start_time()) *status_->mutable_start_time() = api::MakeTime(observed_.now);
       return End(/*success=*/false, "InputsIncomplete",
                  "The client that created the Job did not store all of its inputs");
+    }
+    const auto& annotations = job_.metadata().annotations();
+    if (const auto input = annotations.find(client::kInputFailureAnnotation);
+        input != annotations.end()) {
+      if (!status_->has_start_time()) *status_->mutable_start_time() = api::MakeTime(observed_.now);
+      return End(/*success=*/false, client::kInputJobFailedReason, input->second);
     }
     const int failed = failed_indexes_.size();
     if (per_index_ && job_.spec().has_max_failed_indexes() &&

@@ -94,6 +94,7 @@ TEST_CASE("TheReasonOfAPodComesBeforeItsContainers") {
                                                       {"ImageUnavailable", "ImageUnavailable: why"},
                                                       {"OutputLost", "OutputLost: why"},
                                                       {"PodLost", "PodLost: why"},
+                                                      {"InputUnavailable", "InputUnavailable: why"},
                                                       {"Evicted", "Evicted: why"},
                                                       {"OutOfcpu", "Rejected: OutOfcpu: why"}};
   for (const auto& [reason, expected] : rows) {
@@ -114,6 +115,10 @@ TEST_CASE("TheReasonOfAJobComesBeforeItsPod") {
         "ExitCode: the command exited with code 3");
   CHECK(CauseAndMessage(job, nullptr) == "PodLost: the pod was deleted");
   CHECK(CauseAndMessage(batchv1::Job(), &pod) == "ExitCode" + own);
+  (*job.mutable_metadata()->mutable_annotations())[client::kInputCauseAnnotation] = "OutOfMemory";
+  (*job.mutable_metadata()->mutable_annotations())[client::kInputFailureAnnotation] = "a failed";
+  CHECK(CauseAndMessage(job, nullptr, "InputJobFailed") == "OutOfMemory: a failed");
+  CHECK(CauseAndMessage(job, nullptr, "Cancelled") == "Cancelled" + own);
   (*job.mutable_metadata()->mutable_annotations())[kImageErrorAnnotation] = "no image";
   CHECK(CauseAndMessage(job, &pod, "DeadlineExceeded") == "ImageUnavailable: no image");
 }

@@ -5,12 +5,12 @@
 #pragma once
 
 #include "api/types.h"
+#include "client/job_failure.h"
 #include "skiff/cluster.h"
 
 namespace skiff::sdk {
 
-// A client sets this when it stops a Job on a cluster whose kubelets wait for an image for ever.
-inline constexpr char kImageErrorAnnotation[] = "skiff.dev/image-error";
+using client::kImageErrorAnnotation;
 
 // Sets `result->cause` from `result->reason` and `last_pod`, the newest pod that did not succeed,
 // or null. For a Job of `run` it also replaces a message that only speaks of the back-off limit.

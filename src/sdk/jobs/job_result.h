@@ -3,13 +3,13 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/job_failure.h"
 #include "sdk/objects/objects.h"
 #include "skiff/cluster.h"
 
 namespace skiff::sdk {
 
-// Marks a Job that was cancelled through its handle.
-inline constexpr char kCancelledAnnotation[] = "skiff.dev/cancelled";
+using client::kCancelledAnnotation;
 
 // Returns the result of a Job that has ended or was deleted. kNotFound: the Job never ended.
 absl::StatusOr<JobResult> ResultOfLastState(Objects& objects, const api::ObjectPtr& job);

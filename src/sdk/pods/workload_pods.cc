@@ -12,6 +12,7 @@
 #include "apiserver/http/pod_host.h"
 #include "base/status.h"
 #include "client/queue_report.h"
+#include "client/run_data.h"
 
 namespace skiff::sdk {
 namespace {
@@ -108,6 +109,28 @@ std::string ExplainSuspension(QueueReader read_queue, const metav1::ObjectMeta& 
                                              : "it is at position " + report->TextOf("position"));
   }
   return absl::StrCat(text, ": ", report.status().message());
+}
+
+// Names the first Job whose output `job` still waits for, and says what that one is doing.
+std::string ExplainAwaitedJobs(Objects& objects, const batchv1::Job& job, bool simulated,
+                               QueueReader read_queue) {
+  const auto inputs = client::DataInputsOf(job.spec().template_().metadata());
+  for (const client::DataInput& input : inputs.value_or(std::vector<client::DataInput>())) {
+    if (input.job.empty()) continue;
+    const ObjectRef ref{"jobs.batch", job.metadata().namespace_(), input.job};
+    const auto source = objects.Get(ref);
+    if (!source.ok() || (*source)->meta().uid() != input.job_uid ||
+        EndConditionOf((*source)->As<batchv1::Job>()) != nullptr) {
+      continue;
+    }
+    // A chain may be long, so only one link of it is followed.
+    const bool waits_too = (*source)->meta().labels().contains(client::kAwaitsJobsLabel);
+    return ReasonAndMessage(absl::StrCat("the Job waits for the output of Job \"", input.job, "\""),
+                            waits_too ? "that Job waits for the output of another"
+                                      : ExplainPods(objects, ref, simulated, read_queue));
+  }
+  return ReasonAndMessage("the Job waits for the outputs of other Jobs",
+                          LastWarningAbout(objects, job.metadata()));
 }
 
 }  // namespace
@@ -229,6 +252,9 @@ std::string ExplainPods(Objects& objects, const ObjectRef& subject, bool simulat
   if (!found.ok()) return "";
   const bool is_job = (*found)->message().GetDescriptor() == batchv1::Job::descriptor();
   if (is_job && (*found)->As<batchv1::Job>().spec().suspend()) {
+    if ((*found)->meta().labels().contains(client::kAwaitsJobsLabel)) {
+      return ExplainAwaitedJobs(objects, (*found)->As<batchv1::Job>(), simulated, read_queue);
+    }
     return ExplainSuspension(read_queue, (*found)->meta());
   }
   auto pods = PodsOfWorkload(objects, *found).value_or(std::vector<api::ObjectPtr>());
