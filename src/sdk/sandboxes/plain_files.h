@@ -3,6 +3,7 @@
 // Threads: any; the calls block.
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "skiff/sandbox.h"
@@ -14,6 +15,13 @@ absl::StatusOr<std::string> ReadFileByExec(Sandbox& sandbox, const std::string& 
                                            const FileOptions& options);
 absl::Status WriteFileByExec(Sandbox& sandbox, const std::string& path, absl::string_view data,
                              const FileOptions& options);
+
+// As Sandbox::WriteStream and Sandbox::OpenFile. They use only Sandbox::Exec and Sandbox::Start.
+absl::Status WriteStreamByExec(Sandbox& sandbox, const std::string& path, const ReadCallback& read,
+                               const FileOptions& options);
+absl::StatusOr<std::unique_ptr<FileReader>> OpenFileByExec(Sandbox& sandbox,
+                                                           const std::string& path,
+                                                           const FileOptions& options);
 
 // Returns the error of a tool that failed, with the errno that its last message names.
 absl::Status StatusOfFileTool(const CommandResult& result, const std::string& operation);

@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 
+#include "base/close_on_fork.h"
+#include "base/fork_safety.h"
 #include "base/status.h"
 #include "http/client.h"
 #include "sdk/sandboxes/plain_files.h"
@@ -40,6 +42,36 @@ struct SandboxIdentity {
     if (IsSessionBroken(status)) return Diagnose(std::move(status));
     return Annotate(std::move(status), "sandbox " + name);
   }
+};
+
+class SessionFileReader final : public ProcessBound, public FileReader {
+ public:
+  SessionFileReader(SandboxIdentity identity, SessionFiles files, std::string path, int64_t size)
+      : identity_(std::move(identity)),
+        files_(std::move(files)),
+        path_(std::move(path)),
+        size_(size) {
+    MarkForFork(files_.fd(), OnFork::kReplace);
+  }
+
+  int64_t size() const override { return size_; }
+
+  absl::StatusOr<size_t> Read(char* buffer, size_t size) override {
+    if (inherited()) return InheritedHandleError();
+    if (end_.has_value()) return *end_;
+    if (size == 0) return 0;
+    absl::StatusOr<size_t> count = files_.ReadSome(path_, buffer, size);
+    if (!count.ok()) count = identity_.Explain(count.status());
+    if (count.value_or(0) == 0) end_ = count;
+    return count;
+  }
+
+ private:
+  const SandboxIdentity identity_;
+  SessionFiles files_;
+  const std::string path_;
+  const int64_t size_;
+  std::optional<absl::StatusOr<size_t>> end_;  // 0, or the error.
 };
 
 class PodSandbox final : public Sandbox {
@@ -102,6 +134,24 @@ class PodSandbox final : public Sandbox {
     if (identity_.link->IsPlain()) return WriteFileByExec(*this, path, data, options);
     return WithFiles(options,
                      [&](SessionFiles& files) { return files.Write(path, options.mode, data); });
+  }
+
+  absl::Status WriteStream(const std::string& path, const ReadCallback& read,
+                           const FileOptions& options) override {
+    if (read == nullptr) return absl::InvalidArgumentError("the stream has no read callback");
+    if (identity_.link->IsPlain()) return WriteStreamByExec(*this, path, read, options);
+    return WithFiles(
+        options, [&](SessionFiles& files) { return files.WriteStream(path, options.mode, read); });
+  }
+
+  absl::StatusOr<std::unique_ptr<FileReader>> OpenFile(const std::string& path,
+                                                       const FileOptions& options) override {
+    if (identity_.link->IsPlain()) return OpenFileByExec(*this, path, options);
+    return WithFiles(
+        options, [&](SessionFiles& files) -> absl::StatusOr<std::unique_ptr<FileReader>> {
+          SKIFF_ASSIGN_OR_RETURN(const FileInfo info, files.BeginRead(path));
+          return std::make_unique<SessionFileReader>(identity_, std::move(files), path, info.size);
+        });
   }
 
   absl::StatusOr<FileInfo> Stat(const std::string& path, const FileOptions& options) override {

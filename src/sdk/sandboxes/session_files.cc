@@ -116,6 +116,27 @@ absl::Status SessionFiles::Read(const std::string& path, int64_t* budget, Take t
   return AboutPath(ReadContent(path, budget, take), "read", path);
 }
 
+absl::StatusOr<FileInfo> SessionFiles::BeginRead(const std::string& path) {
+  SKIFF_RETURN_IF_ERROR(
+      AboutPath(stream_.Send(SessionRequest("read").Add("path", path)), "read", path));
+  const absl::StatusOr<SessionFrame> first = stream_.Receive();
+  if (!first.ok()) return AboutPath(first.status(), "read", path);
+  return ParseFileEntry(*first);
+}
+
+absl::StatusOr<size_t> SessionFiles::ReadSome(const std::string& path, char* buffer, size_t size) {
+  while (unread_ == 0) {
+    const absl::StatusOr<SessionFrame> frame = stream_.Receive(&unread_);
+    if (!frame.ok()) return AboutPath(frame.status(), "read", path);
+    if (frame->type == kFrameOk) return 0;
+    if (frame->type != kFrameData) return SessionBroken("unexpected response");
+  }
+  size = std::min(size, unread_);
+  SKIFF_RETURN_IF_ERROR(AboutPath(stream_.ReadPayload(buffer, size), "read", path));
+  unread_ -= size;
+  return size;
+}
+
 absl::Status SessionFiles::WriteContent(const std::string& path, std::optional<uint32_t> mode,
                                         absl::FunctionRef<absl::Status()> send) {
   SKIFF_ASSIGN_OR_RETURN(const SessionRequest request, RequestWithMode("write", path, mode));
@@ -133,6 +154,19 @@ absl::Status SessionFiles::Write(const std::string& path, std::optional<uint32_t
       SKIFF_RETURN_IF_ERROR(stream_.Send(kFrameData, data.substr(at, kFileFrameBytes)));
     }
     return absl::OkStatus();
+  };
+  return AboutPath(WriteContent(path, mode, send), "write", path);
+}
+
+absl::Status SessionFiles::WriteStream(const std::string& path, std::optional<uint32_t> mode,
+                                       const ReadCallback& read) {
+  const auto send = [&]() -> absl::Status {
+    buffer_.resize(kFileBufferBytes);
+    while (true) {
+      SKIFF_ASSIGN_OR_RETURN(const size_t size, read(buffer_.data(), buffer_.size()));
+      if (size == 0) return absl::OkStatus();
+      SKIFF_RETURN_IF_ERROR(stream_.Send(kFrameData, absl::string_view(buffer_).substr(0, size)));
+    }
   };
   return AboutPath(WriteContent(path, mode, send), "write", path);
 }

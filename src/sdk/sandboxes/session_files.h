@@ -25,12 +25,19 @@ class SessionFiles {
   absl::StatusOr<std::vector<FileInfo>> List(const std::string& path);
   // Takes the bytes off `*budget`. kResourceExhausted: there are more.
   absl::Status Read(const std::string& path, int64_t* budget, Take take);
+  // Read in steps: BeginRead, and then ReadSome until it returns 0. `size` is not 0.
+  absl::StatusOr<FileInfo> BeginRead(const std::string& path);
+  absl::StatusOr<size_t> ReadSome(const std::string& path, char* buffer, size_t size);
+  absl::Status WriteStream(const std::string& path, std::optional<uint32_t> mode,
+                           const ReadCallback& read);
   absl::Status Write(const std::string& path, std::optional<uint32_t> mode, absl::string_view data);
   // Writes what can be read from `fd`.
   absl::Status WriteFrom(const std::string& path, uint32_t mode, int fd);
   absl::Status MakeDirectory(const std::string& path, std::optional<uint32_t> mode);
   absl::Status MakeLink(const std::string& path, const std::string& target);
   absl::Status Remove(const std::string& path);
+
+  int fd() const { return stream_.fd(); }
 
  private:
   explicit SessionFiles(SessionStream stream) : stream_(std::move(stream)) {}
@@ -43,6 +50,7 @@ class SessionFiles {
 
   SessionStream stream_;
   std::string buffer_;
+  size_t unread_ = 0;  // Of the frame that ReadSome has begun.
 };
 
 }  // namespace skiff::sdk
