@@ -37,6 +37,7 @@ void FinishOperation(skiff_operation* operation) {
   Guard(nullptr, [operation] {
     return OnLargeStack([operation] {
       operation->Finish();
+      operation->shared.Clear(operation->cluster.get());
       return absl::OkStatus();
     });
   });

@@ -15,6 +15,7 @@
 #include "capi/internal.h"
 #include "sdk/jobs/job_map.h"
 #include "sdk/jobs/job_report.h"
+#include "sdk/jobs/shared_inputs.h"
 #include "sdk/waits/cluster_access.h"
 #include "sdk/waits/operation.h"
 
@@ -62,6 +63,7 @@ struct skiff_operation : skiff::ProcessBound {
   virtual skiff::sdk::MapOperation* map() = 0;
 
   std::shared_ptr<skiff::Cluster> cluster;  // The operation may outlive the cluster's handle.
+  skiff::sdk::SharedInputs shared;          // Of a map.
   skiff::capi::StepTimer timer;
   std::optional<absl::Status> end;  // OK if it is done.
   skiff::capi::StepItem item;

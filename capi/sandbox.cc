@@ -136,7 +136,7 @@ skiff_code skiff_sandbox_manifest(const char* image, const char* options, int po
   return Guard(error, [&]() -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Pointer("json", json)}));
     SKIFF_ASSIGN_OR_RETURN(const skiff::SandboxOptions wanted,
-                           skiff::capi::ReadSandboxOptions(image, options));
+                           skiff::capi::ReadSandboxOptions(image, options, /*has_namespace=*/true));
     SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
                            skiff::sdk::ManifestOfSandbox(wanted, portable != 0));
     *json = CopyOut(manifest);

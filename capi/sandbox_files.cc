@@ -4,6 +4,7 @@
 #include "base/status.h"
 #include "capi/internal.h"
 #include "capi/sandbox_options.h"
+#include "capi/sources.h"
 
 using skiff::api::JsonValue;
 using skiff::capi::Check;
@@ -93,6 +94,24 @@ skiff_code skiff_sandbox_write_file(skiff_sandbox* sandbox, const char* path, co
   return CallWithPath(sandbox, path, options, error, [&](auto& box, auto& how) -> absl::Status {
     SKIFF_RETURN_IF_ERROR(Check({Pointer("data", size == 0 ? "" : data)}));
     return box.WriteFile(path, {data, size}, how);
+  });
+}
+
+skiff_code skiff_sandbox_open_file(skiff_sandbox* sandbox, const char* path, const char* options,
+                                   skiff_reader** reader, skiff_error** error) {
+  return CallWithPath(sandbox, path, options, error, [&](auto& box, auto& how) -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("reader", reader)}));
+    SKIFF_ASSIGN_OR_RETURN(std::unique_ptr<skiff::FileReader> file, box.OpenFile(path, how));
+    *reader = new skiff_reader{std::move(file)};
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_sandbox_write_stream(skiff_sandbox* sandbox, const char* path, skiff_read_fn read,
+                                      void* context, const char* options, skiff_error** error) {
+  return CallWithPath(sandbox, path, options, error, [&](auto& box, auto& how) -> absl::Status {
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("read", reinterpret_cast<const void*>(read))}));
+    return box.WriteStream(path, skiff::capi::ReadCallbackOf(read, context), how);
   });
 }
 

@@ -46,6 +46,22 @@ bool ReadOptionValue(const api::JsonValue& value, std::map<std::string, std::str
   return value.is_object();
 }
 
+bool ReadOptionValue(const api::JsonValue& value, std::map<std::string, Upload>* out) {
+  for (const auto& [path, json] : value.entries()) {
+    Upload& upload = (*out)[path];
+    const auto read = [&json = json](const char* key, auto* field) {
+      const api::JsonValue* member = json.Find(key);
+      return member != nullptr && ReadOptionValue(*member, field);
+    };
+    if (!read("name", &upload.name) || !read("namespace", &upload.name_space) ||
+        !read("digest", &upload.digest) || !read("size", &upload.size) ||
+        !read("isDirectory", &upload.is_directory)) {
+      return false;
+    }
+  }
+  return value.is_object();
+}
+
 absl::Status ForEachOption(
     const char* json, absl::FunctionRef<bool(const std::string&, const api::JsonValue&)> read) {
   SKIFF_RETURN_IF_ERROR(Check({OptionalText("options", json)}));
@@ -65,11 +81,13 @@ absl::Status ForEachOption(
 
 }  // namespace
 
-absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char* json) {
+absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char* json,
+                                                  bool has_namespace) {
   SKIFF_RETURN_IF_ERROR(Check({Text("image", image)}));
   SandboxOptions out;
   out.image = image;
-  const auto read = [&out](const std::string& key, const api::JsonValue& value) {
+  const auto read = [&](const std::string& key, const api::JsonValue& value) {
+    if (key == "namespace") return has_namespace && ReadOptionValue(value, &out.name_space);
     if (key == "name") return ReadOptionValue(value, &out.name);
     if (key == "env") return ReadOptionValue(value, &out.env);
     if (key == "labels") return ReadOptionValue(value, &out.labels);
@@ -84,6 +102,7 @@ absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char*
     if (key == "strict") return ReadOptionValue(value, &out.strict);
     if (key == "lifetimeMs") return ReadOptionValue(value, &out.lifetime);
     if (key == "startTimeoutMs") return ReadOptionValue(value, &out.start_timeout);
+    if (key == "files") return ReadOptionValue(value, &out.files);
     if (key != "podPatch") return false;
     out.pod_patch = value.ToString();
     return value.is_object();

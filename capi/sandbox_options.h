@@ -14,7 +14,8 @@ struct skiff_sandbox {
 namespace skiff::capi {
 
 // `json` may be null. kInvalidArgument names the option that is unknown or has the wrong type.
-absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char* json);
+absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char* json,
+                                                  bool has_namespace = false);
 absl::StatusOr<CommandOptions> ReadCommandOptions(const char* const* command, const char* json);
 absl::StatusOr<FileOptions> ReadFileOptions(const char* json);
 
