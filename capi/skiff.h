@@ -707,9 +707,9 @@ typedef struct skiff_input {
 
 /* As skiff_job_run, with `input_count` inputs, which are copied. INVALID: a path or standard input
  * appears twice, or the cluster stores no blobs (docs/files.md) and together the inputs exceed
- * SKIFF_MAX_INPUT_BYTES. If they cannot be stored, the
- * Job is deleted. ALREADY_EXISTS: a Job has the name; if the same request was interrupted before,
- * its upload is completed first. Blocks until the inputs are stored. */
+ * SKIFF_MAX_INPUT_BYTES. If they cannot be stored, the Job is deleted. ALREADY_EXISTS: a Job has
+ * the name; if the same request was interrupted before, its upload is completed first. Blocks until
+ * the inputs are stored. */
 SKIFF_API skiff_code skiff_job_run_with(skiff_cluster* cluster, const char* name_space,
                                         const char* image, const char* const* command,
                                         const char* options, const skiff_input* inputs,
@@ -956,10 +956,10 @@ typedef struct skiff_command skiff_command;
 /* Creates a sandbox and waits until it runs; a failure deletes its pod. Options: name, env, labels,
  * workingDir, user, cpu, memory, disk, pids, network, userNamespace, strict, lifetimeMs,
  * startTimeoutMs, podPatch, and files, an object that maps paths to the JSON of
- * skiff_upload_create. `*sandbox` is the caller's, until skiff_sandbox_free. INVALID: an
- * option or the image's name. NOT_FOUND: the image or the namespace. ALREADY_EXISTS: a pod has the
- * name. FORBIDDEN: admission rejects the pod. CONFLICT: the node refused it. TIMEOUT: the message
- * says what it waits for. Blocks for at most startTimeoutMs (5 minutes) once the pod is stored. */
+ * skiff_upload_create. `*sandbox` is the caller's, until skiff_sandbox_free. INVALID: an option or
+ * the image's name. NOT_FOUND: the image or the namespace. ALREADY_EXISTS: a pod has the name.
+ * FORBIDDEN: admission rejects the pod. CONFLICT: the node refused it. TIMEOUT: the message says
+ * what it waits for. Blocks for at most startTimeoutMs (5 minutes) once the pod is stored. */
 SKIFF_API skiff_code skiff_sandbox_create(skiff_cluster* cluster, const char* name_space,
                                           const char* image, const char* options,
                                           skiff_sandbox** sandbox, skiff_error** error);
@@ -1155,8 +1155,8 @@ SKIFF_API skiff_code skiff_sandbox_connect(skiff_sandbox* sandbox, uint16_t port
 /* For a program that reaches a cluster with an HTTP client of its own: `*json` gets the Pod that
  * skiff_sandbox_create would create, and is the caller's. `portable` is not 0 for a Kubernetes
  * other than Skiff. With "files", the further option "namespace" says where the pod will be.
- * INVALID: an option. UNSUPPORTED: that Kubernetes could not enforce the options.
- * Needs no cluster, and does not block. */
+ * INVALID: an option. UNSUPPORTED: that Kubernetes could not enforce the options. Needs no cluster,
+ * and does not block. */
 SKIFF_API skiff_code skiff_sandbox_manifest(const char* image, const char* options, int portable,
                                             char** json, skiff_error** error);
 
@@ -1186,17 +1186,15 @@ SKIFF_API skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbo
                                              skiff_sandbox** sandbox, skiff_error** error);
 
 /* ---- files of any size ------------------------------------------------------------------------
- * Uploads, streamed inputs and outputs; docs/files.md has the limits. The callbacks of this section
- * run one at a time while the call that got them blocks, possibly on another thread. They may
- * block, and must not close the cluster, throw or longjmp out. A callback returns NULL, or an error
- * from skiff_error_new, which the library frees and which ends the call with its code. Paths of
- * this machine need not be UTF-8. */
+ * See docs/files.md. These callbacks run one at a time, possibly on another thread, while the call
+ * that got them blocks. They may block, but not close the cluster. They return NULL, or an error of
+ * skiff_error_new, which the library frees and which ends the call. `progress` may be NULL. */
 
 /* Puts up to `size` bytes into `buffer`, and their number into `*count`; 0 means the end. */
 typedef skiff_error* (*skiff_read_fn)(void* context, char* buffer, size_t size, size_t* count);
-/* Is called at most every 100 ms, also while a transfer waits for a server, and once at its end.
- * `total_bytes` is -1 while it is unknown. `bytes` goes back if the transfer begins again. */
+/* Is called every 100 ms at most, and at the end. `total_bytes` is -1 while it is unknown. */
 typedef skiff_error* (*skiff_progress_fn)(void* context, int64_t bytes, int64_t total_bytes);
+typedef struct skiff_reader skiff_reader; /* For one thread at a time; may outlive its cluster. */
 
 typedef enum skiff_source_kind {
   SKIFF_SOURCE_BYTES = 0,     /* `data` and `size`. */
@@ -1205,7 +1203,6 @@ typedef enum skiff_source_kind {
   SKIFF_SOURCE_UPLOAD = 3,    /* `name` and `name_space` of an upload. */
   SKIFF_SOURCE_JOB_OUTPUT = 4 /* `name` and `name_space` of a Job, and `from` among its outputs. */
 } skiff_source_kind;
-
 /* An input file or directory of a Job, or with `path` NULL its standard input. Only the fields of
  * its kind are read. `name_space` may be NULL, and is otherwise the Job's own. */
 typedef struct skiff_source {
@@ -1213,103 +1210,81 @@ typedef struct skiff_source {
   skiff_source_kind kind;
   const void* data;
   size_t size;
-  const char* from;
-  const char* name;
-  const char* name_space;
+  const char *from, *name, *name_space;
   skiff_read_fn read;
   void* context;
 } skiff_source;
 
-/* As skiff_job_run_with, with its errors, for inputs from any source. `progress` may be NULL. With
- * the output of another Job among the sources, the Job waits for that one, and fails if it fails.
- * NOT_FOUND: a path, upload or Job. FORBIDDEN: a path cannot be read. INVALID and EXHAUSTED as
- * skiff_upload_create. Blocks until the inputs are stored. */
+/* As skiff_job_run_with, for inputs from any source. The Job waits for those whose outputs it
+ * takes. NOT_FOUND: a path, upload or Job. Other errors also as skiff_upload_create. */
 SKIFF_API skiff_code skiff_job_run_from(skiff_cluster* cluster, const char* name_space,
                                         const char* image, const char* const* command,
                                         const char* options, const skiff_source* sources,
                                         size_t source_count, skiff_progress_fn progress,
                                         void* context, char** name, skiff_error** error);
 
-/* As skiff_map_submit, with the sources and `progress` of skiff_job_run_from. The error of a
- * callback becomes the item's result, except that UNAVAILABLE fails the call. */
+/* As skiff_map_submit, from any source. A callback's error, unless UNAVAILABLE, is the item's. */
 SKIFF_API skiff_code skiff_map_submit_from(skiff_operation* map, const char* name_space,
                                            const char* image, const char* const* command,
                                            const char* options, const skiff_source* sources,
                                            size_t source_count, skiff_progress_fn progress,
                                            void* context, skiff_error** error);
 
-/* Reads the sources once, and gives them to every later item of the map that has no input of the
- * same path. Trees and files above 1 MiB become uploads in `name_space`, which are deleted when the
- * map ends, or else a week after its last item. `progress` may be NULL, and sees a transfer for
- * each upload. After a failure the map may have some of the sources. CONFLICT: the map has ended.
- * Other errors as skiff_upload_create. Blocks until the uploads are stored. */
+/* Reads the sources once, for every later item that has no input of the same path. Trees and files
+ * above 1 MiB become uploads, which go when the map ends, or a week after its last item. CONFLICT:
+ * the map has ended. Otherwise as skiff_upload_create; a failure keeps the earlier sources. */
 SKIFF_API skiff_code skiff_map_share(skiff_operation* map, const char* name_space,
                                      const skiff_source* sources, size_t source_count,
                                      skiff_progress_fn progress, void* context,
                                      skiff_error** error);
 
-/* Stores bytes, a path or a stream for many Jobs and sandboxes; `source->path` is ignored. `name`
- * NULL or "": one is generated. The upload is deleted after `ttl_ms`. `progress` may be NULL.
- * `*upload` gets {"name","namespace","digest","size","isDirectory"} and is the caller's.
- * ALREADY_EXISTS: an upload with other content has the name. NOT_FOUND: the path or the namespace.
- * INVALID: a tree has too many entries or levels, a special file, or a link that leads out of it.
- * EXHAUSTED: the namespace's quota, or a full disk. UNSUPPORTED: the cluster cannot store such
- * files, and why. Blocks until the content is durable. */
+/* Stores bytes, a path or a stream until `ttl_ms` have passed; `source->path` is ignored, and
+ * `name` may be NULL. `*upload` gets {"name","namespace","digest","size","isDirectory"} and is the
+ * caller's. ALREADY_EXISTS: other content has the name. NOT_FOUND: the path. INVALID: a tree has
+ * too many entries or levels, a special file, or a link that leads out of it. EXHAUSTED: the quota,
+ * or a full disk. UNSUPPORTED: the cluster stores no blobs. Blocks until the content is durable. */
 SKIFF_API skiff_code skiff_upload_create(skiff_cluster* cluster, const char* name_space,
                                          const char* name, const skiff_source* source,
                                          int64_t ttl_ms, skiff_progress_fn progress, void* context,
                                          char** upload, skiff_error** error);
 
-/* `*upload` gets the JSON of skiff_upload_create, and is the caller's. NOT_FOUND: no such upload.
- * Blocks for one request. */
+/* `*upload` gets the JSON of skiff_upload_create, and is the caller's. NOT_FOUND. One request. */
 SKIFF_API skiff_code skiff_upload_find(skiff_cluster* cluster, const char* name_space,
                                        const char* name, char** upload, skiff_error** error);
 
-/* `*uploads` gets a JSON array of the uploads of one namespace, sorted by name, and is the
- * caller's. `name_space` NULL or "" is the default one. Blocks for one request. */
+/* The same as an array, sorted by name, for all uploads of one namespace (NULL: the default). */
 SKIFF_API skiff_code skiff_upload_list(skiff_cluster* cluster, const char* name_space,
                                        char** uploads, skiff_error** error);
 
-/* Deletes an upload. Jobs and sandboxes that were created with it keep its content. NOT_FOUND: no
- * such upload. Blocks on disk. */
+/* Deletes an upload; Jobs and sandboxes that have it keep its content. NOT_FOUND. One request. */
 SKIFF_API skiff_code skiff_upload_delete(skiff_cluster* cluster, const char* name_space,
                                          const char* name, skiff_error** error);
 
-/* Copies the outputs of a Job's last attempt into `directory`, which is created; an absolute path
- * goes below it too. Each file appears whole or not at all, and replaces an existing one; a failure
- * may leave some of them. `progress` may be NULL. `saved` (may be NULL) gets {"files","bytes",
- * "errors"} and is the caller's; "errors" says by path why an output is absent or incomplete.
- * NOT_FOUND: no such Job. CONFLICT: it has not ended. EXHAUSTED: this machine's disk is full.
- * DATA_LOSS: a checksum is wrong. Blocks until the copy is complete. */
+/* Copies a Job's outputs into `directory`, which is created. Each file appears whole or not at all,
+ * and replaces an existing one. `saved` (may be NULL) gets {"files","bytes","errors"} and is the
+ * caller's; "errors" says by path why an output is absent. NOT_FOUND: no such Job. CONFLICT: it has
+ * not ended. EXHAUSTED: the disk is full. DATA_LOSS: a checksum is wrong. Blocks until the end. */
 SKIFF_API skiff_code skiff_job_save_outputs(skiff_cluster* cluster, const char* name_space,
                                             const char* name, const char* directory,
                                             skiff_progress_fn progress, void* context, char** saved,
                                             skiff_error** error);
 
-/* Deletes a Job with its pods, log and files, and does not wait for running pods to stop. Errors
- * as skiff_delete. Blocks on disk. */
+/* As skiff_delete, for a Job with its pods, log and files. Does not wait for its pods to stop. */
 SKIFF_API skiff_code skiff_job_delete(skiff_cluster* cluster, const char* name_space,
                                       const char* name, skiff_error** error);
 
-/* Reads one file from its beginning. One thread at a time may use it. It may outlive its cluster
- * and its sandbox's handle. */
-typedef struct skiff_reader skiff_reader;
-
-/* Opens one output file of a Job. `*reader` is the caller's, until skiff_reader_free. NOT_FOUND: no
- * such Job or output, and why. INVALID: the output is a directory or a link. CONFLICT: the Job has
- * not ended. Blocks until the file is found. */
+/* Opens an output file of a Job. `*reader` is the caller's. NOT_FOUND: no such Job or output, and
+ * why. INVALID: it is a directory or a link. CONFLICT: the Job has not ended. May block. */
 SKIFF_API skiff_code skiff_job_open_output(skiff_cluster* cluster, const char* name_space,
                                            const char* name, const char* path,
                                            skiff_reader** reader, skiff_error** error);
 
-/* Opens a sandbox's file, as skiff_sandbox_read_file does and with its errors, but maxBytes does
- * not apply. `*reader` is the caller's, until skiff_reader_free. Blocks until the file is open. */
+/* As skiff_sandbox_read_file, without maxBytes, but only opens it. `*reader` is the caller's. */
 SKIFF_API skiff_code skiff_sandbox_open_file(skiff_sandbox* sandbox, const char* path,
                                              const char* options, skiff_reader** reader,
                                              skiff_error** error);
 
-/* As skiff_sandbox_write_file, with its errors, from a stream of any length. After a failure the
- * file has the part that was written. Blocks until the stream has ended. */
+/* As skiff_sandbox_write_file, from a stream of any length. A failure leaves what was written. */
 SKIFF_API skiff_code skiff_sandbox_write_stream(skiff_sandbox* sandbox, const char* path,
                                                 skiff_read_fn read, void* context,
                                                 const char* options, skiff_error** error);
@@ -1317,18 +1292,15 @@ SKIFF_API skiff_code skiff_sandbox_write_stream(skiff_sandbox* sandbox, const ch
 /* The size of the file when it was opened; -1 if it is unknown, or for NULL. Does not block. */
 SKIFF_API int64_t skiff_reader_size(const skiff_reader* reader);
 
-/* Puts up to `size` bytes into `buffer`, and their number into `*count`; 0 means the end. INVALID:
- * `size` is 0. DATA_LOSS: the checksum is wrong, which the read of the last bytes reports.
- * UNAVAILABLE: the cluster is closed, or the connection broke. Blocks until there is a byte. */
+/* As skiff_read_fn; blocks until there is a byte. INVALID: `size` is 0. DATA_LOSS, at the last
+ * bytes: the checksum is wrong. UNAVAILABLE: the cluster is closed, or the connection broke. */
 SKIFF_API skiff_code skiff_reader_read(skiff_reader* reader, char* buffer, size_t size,
                                        size_t* count, skiff_error** error);
 
 /* Frees *reader and sets it to NULL; NULL and *NULL are ignored. */
 SKIFF_API void skiff_reader_free(skiff_reader** reader);
 
-/* `*line` gets a progress bar of fewer than `columns` ASCII characters, for the arguments of a
- * skiff_progress_fn after `elapsed_ms`, and is the caller's. It is "" during the first second, in
- * which a transfer needs no bar. Needs no cluster, and does not block. */
+/* `*line`, the caller's, gets a progress bar narrower than `columns`; "" in the first second. */
 SKIFF_API skiff_code skiff_progress_line(int64_t bytes, int64_t total_bytes, int64_t elapsed_ms,
                                          int columns, char** line, skiff_error** error);
 
