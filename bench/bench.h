@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,7 @@ struct Options {
   double seconds = 1;      // Of one load in one round.
   int rounds = 5;
   std::vector<std::string> load_arguments;  // Passed on to cluster_load/main.py.
+  std::optional<int> mib;                   // The size of the file in the job-files benchmarks.
 };
 
 absl::StatusOr<Result> Versus(const Options& options);
@@ -44,6 +46,11 @@ absl::StatusOr<Result> JobLatency();
 absl::StatusOr<Result> SandboxStart(const Options& options);
 absl::StatusOr<Result> SandboxExec(const Options& options);
 absl::StatusOr<Result> SandboxFiles(const Options& options);
+absl::StatusOr<Result> JobFiles(const Options& options);
+absl::StatusOr<Result> JobFilesMemory(const Options& options);
+absl::StatusOr<Result> JobFilesCached(const Options& options);
+absl::StatusOr<Result> JobFilesTree(const Options& options);
+absl::StatusOr<Result> JobFilesSmall(const Options& options);
 absl::StatusOr<Result> Idle();
 absl::StatusOr<Result> ApiCreate(const Options& options);
 absl::StatusOr<Result> ApiGet(const Options& options);

@@ -35,6 +35,12 @@ constexpr Bench kBenches[] = {
     {"sandbox-exec", "a command in a sandbox, beside crun exec", &SandboxExec},
     {"sandbox-files", "256 MiB into a sandbox and out again, beside cp", &SandboxFiles},
     {"job-latency", "a Job created until it is Complete, beside crun", &Always<&JobLatency>},
+    {"job-files", "2 GiB into a Job and out again, beside openssl and cp", &JobFiles},
+    {"job-files-memory", "growth of the host process's memory meanwhile", &JobFilesMemory},
+    {"job-files-cached", "a Job with an uploaded 1 GiB that its node has, beside no input",
+     &JobFilesCached},
+    {"job-files-tree", "100,000 small files into a Job, beside tar through a pipe", &JobFilesTree},
+    {"job-files-small", "a Job with 1 KiB in and out, beside release 2dbcdbce", &JobFilesSmall},
     {"image-cache", "an unchanged image definition until its Job starts, beside a loaded image",
      &ImageCache},
     {"image-pull", "an image pulled and unpacked, beside skopeo and umoci", &ImagePull},
@@ -121,6 +127,7 @@ bool TakeOption(const char* word, const char* value, Options* options) {
     options->load_arguments.insert(options->load_arguments.end(), {word, value});
   }
   if (for_loads) return true;
+  if (name == "--mib") return absl::SimpleAtoi(value, &options->mib.emplace()) && options->mib > 0;
   const bool known =
       std::strcmp(word, "--members") == 0   ? absl::SimpleAtoi(value, &options->members)
       : std::strcmp(word, "--keys") == 0    ? absl::SimpleAtoi(value, &options->keys)
@@ -168,6 +175,6 @@ int main(int argc, char** argv) {
     return 0;
   }
   std::cerr << "usage: skiff-bench --list | NAME [--json] [--members N] [--keys N] [--seconds S] "
-               "[--rounds N] [--nodes N] [--pods N] [--case NAME,...]\n";
+               "[--rounds N] [--mib N] [--nodes N] [--pods N] [--case NAME,...]\n";
   return 2;
 }
