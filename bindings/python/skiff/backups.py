@@ -35,7 +35,8 @@ class BackupClaim:
 class Backup:
     """state: "complete"; "incomplete": it lacks what `warnings` names; "partial": it lacks what
     `errors` names; "unfinished" or "damaged": it cannot be restored.  missing: how many things it
-    lacks, by "volume", "image" or "hook".  missing_images: to pull or load after a restore."""
+    lacks, by "volume", "image", "blob" or "hook".  missing_images: to pull or load after a
+    restore."""
 
     name: str
     time: datetime.datetime
