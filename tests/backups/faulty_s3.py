@@ -43,6 +43,7 @@ class FaultyS3(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects, self.uploads, self.faults, self.operations = {}, {}, {}, []
+        self.modified = {}
         self.page_size, self.clock_offset, self.session_token = 1000, 0, None
 
     def respond(self, method, key, query, headers, body):
@@ -73,7 +74,7 @@ class FaultyS3(http.server.ThreadingHTTPServer):
         if "uploadId" in query:
             self.uploads[key][int(query["partNumber"])] = body
         else:
-            self.objects[key] = body
+            self.objects[key], self.modified[key] = body, time.time()
         return 200, "", {"ETag": f'"{md5.hexdigest()}"'}
 
     def begin(self, key, **_):
@@ -85,6 +86,7 @@ class FaultyS3(http.server.ThreadingHTTPServer):
         if key not in self.uploads:
             return error(404, "NoSuchUpload")
         self.objects[key] = b"".join(part for _, part in sorted(self.uploads.pop(key).items()))
+        self.modified[key] = time.time()
         return 200, "  <CompleteMultipartUploadResult></CompleteMultipartUploadResult>", {}
 
     def get(self, key, headers, **_):
@@ -114,7 +116,11 @@ class FaultyS3(http.server.ThreadingHTTPServer):
         xml = f"<Prefix>{prefix}</Prefix><EncodingType>url</EncodingType>"
         for name in sorted(names)[start:end]:
             outer, inner = ("CommonPrefixes", "Prefix") if name[-1] == "/" else ("Contents", "Key")
-            xml += f"<{outer}><{inner}>{urllib.parse.quote_plus(name)}</{inner}></{outer}>"
+            xml += f"<{outer}><{inner}>{urllib.parse.quote_plus(name)}</{inner}>"
+            if outer == "Contents":
+                when = time.gmtime(self.modified.get(name, 0) + self.clock_offset)
+                xml += time.strftime("<LastModified>%Y-%m-%dT%H:%M:%S.000Z</LastModified>", when)
+            xml += f"</{outer}>"
         if end < len(names):
             xml += ("<IsTruncated>true</IsTruncated>"
                     f"<NextContinuationToken>{TOKEN_XML}{end}</NextContinuationToken>")

@@ -3,9 +3,7 @@
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 build=$(cd "$1" && pwd)
-if [ -z "${WEED:-}" ]; then
-  sh "$here/get_seaweedfs.sh" "$build/seaweedfs"
-  export WEED="$build/seaweedfs/bin/weed"
-fi
+WEED=$(sh "$here/get_seaweedfs.sh" "$build/seaweedfs")
+export WEED
 SKIFF_BINARY="$build/skiff" PYTHONPATH="$here/.." \
   exec sh "$here/../isolated.sh" /usr/bin/python3 -B "$here/s3_suite.py"

@@ -1,17 +1,14 @@
 """Backups to SeaweedFS ($WEED), which checks the signatures. run_s3.sh starts this."""
 
-import hashlib
-import json
 import os
 import pathlib
-import subprocess
 
 import support
+from backups import seaweedfs
 from backups.backup_case import BackupCase, skiff
 from etcd.etcd_members import make_certificate
 from support import eventually
 
-ENDPOINT = "http://127.0.0.1:8333"
 TLS_PORT = 8443
 
 
@@ -22,34 +19,17 @@ def peak_bytes(server):
 
 class S3Test(BackupCase):
     def start_storage(self):
-        users = self.directory / "users.json"
-        users.write_text(json.dumps({"identities": [{
-            "name": "skiff", "credentials": [{"accessKey": "id", "secretKey": "secret/+"}],
-            "actions": ["Admin", "Read", "Write", "List"]}]}))
-        (self.directory / "weed").mkdir()
         make_certificate(self.directory, "ca")
         make_certificate(self.directory, "s3", "ca")
-        with open(self.directory / "weed.log", "wb") as log:
-            weed = subprocess.Popen(
-                [os.environ["WEED"], "server", "-ip=127.0.0.1", "-dir=.", "-s3", "-volume.max=50",
-                 "-master.volumeSizeLimitMB=64", f"-s3.config={users}",
-                 f"-s3.port.https={TLS_PORT}", f"-s3.cert.file={self.directory}/s3.crt",
-                 f"-s3.key.file={self.directory}/s3.key"],
-                cwd=self.directory / "weed", stdout=log, stderr=log)
-        self.addCleanup(weed.wait)
-        self.addCleanup(weed.kill)
-        create = ["curl", "--fail", "--silent", "--noproxy", "*", "--request", "PUT", "--user",
-                  "id:secret/+", "--aws-sigv4", "aws:amz:us-east-1:s3", "--header",
-                  f"x-amz-content-sha256: {hashlib.sha256().hexdigest()}", f"{ENDPOINT}/bucket"]
-        eventually(lambda: subprocess.run(create, check=False).returncode == 0, patience=120,
-                   interval=1)
-        return weed
+        return seaweedfs.start(self.directory, self.addCleanup, f"-s3.port.https={TLS_PORT}",
+                               f"-s3.cert.file={self.directory}/s3.crt",
+                               f"-s3.key.file={self.directory}/s3.key")
 
     def test_backup_retention_and_restore(self):
         with self.host.entered():
             weed = self.start_storage()
-            s3 = {"endpoint": ENDPOINT, "bucket": "bucket", "prefix": "site/one", "partSizeMiB": 5,
-                  "accessKeyID": "id", "secretAccessKey": "secret/+"}
+            s3 = {"endpoint": seaweedfs.ENDPOINT, "bucket": "bucket", "prefix": "site/one",
+                  "partSizeMiB": 5, "accessKeyID": "id", "secretAccessKey": "secret/+"}
             self.configure(s3={**s3, "secretAccessKey": "wrong"})
             self.assertIn("SignatureDoesNotMatch",
                           skiff("backup", "list", "--backup-config", self.config, code=1))
