@@ -61,7 +61,7 @@ class BlobStore {
   // Returns whether every node can fetch blobs. kUnimplemented: the cluster cannot store any, and
   // why.
   virtual absl::StatusOr<bool> AllNodesReadBlobs(const std::string& name_space) = 0;
-  // `size` is exact, or kUnknownSize. kResourceExhausted: the blob would not fit.
+  // `size` is the expected one, or kUnknownSize. kResourceExhausted: the blob would not fit.
   // kUnimplemented: as above.
   virtual absl::StatusOr<std::unique_ptr<BlobWriter>> Create(const std::string& name_space,
                                                              int64_t size, Heartbeat heartbeat) = 0;

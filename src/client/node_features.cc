@@ -11,6 +11,7 @@
 #include "api/pod_isolation.h"
 #include "api/storage.h"
 #include "base/sandbox_words.h"
+#include "client/run_data.h"
 #include "client/run_protocol.h"
 #include "k8s.io/api/storage/v1/generated.pb.h"
 
@@ -113,6 +114,8 @@ constexpr NodeFeature kNodeFeatures[] = {
     {"SkiffKeepFiles", kKeepFilesKey, HasTrueAnnotation<kKeepFilesKey>, NodeFeature::kIn02},
     {"SkiffKeepVolumes", kKeepVolumesAnnotation, HasTrueAnnotation<kKeepVolumesAnnotation>},
     {"SkiffReadOnlyBlock", "read-only block claims", HasReadOnlyBlockClaim, NodeFeature::kStandard},
+    {kBlobsFeature, "large inputs, uploads and other Jobs' outputs",
+     [](const PodWithClaims& subject) { return HasDataInputs(subject.pod.metadata()); }},
 };
 static_assert(std::size(kNodeFeatures) <= NodeFeatureSet().size());
 

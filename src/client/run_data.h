@@ -23,6 +23,9 @@ namespace skiff::client {
 inline constexpr char kRunDataAnnotation[] = "skiff.dev/run-data";
 inline constexpr char kNoDataInputs[] = "[]";
 
+// What a Node declares if its kubelet fetches blobs.
+inline constexpr char kBlobsFeature[] = "SkiffBlobs";
+
 // A label of a Job that is suspended until the Jobs whose outputs it takes have succeeded.
 inline constexpr char kAwaitsJobsLabel[] = "skiff.dev/awaits-jobs";
 // An annotation of such a Job: the queue that it joins then.

@@ -9,6 +9,7 @@
 //   GET    /skiff/v1/image    node or member                ?reference=R: {"id","config","layers"}
 //                                                           and with &layer=N that layer's tar
 //                             member                        ?list=1: all loaded images
+//          /skiff/v1/blobs    node or member                see blobs/blob_endpoint.h
 //
 // Threads: any.
 #pragma once
