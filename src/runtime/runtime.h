@@ -95,6 +95,18 @@ struct PodSpec {
   std::string log_dir;  // Container logs go to <log_dir>/<container>/<attempt>.log (CRI format).
 };
 
+// An input that the node holds for many containers.
+struct LargeInput {
+  using Owner = std::optional<std::pair<uint32_t, uint32_t>>;  // None: the node's own user.
+
+  std::string path;
+  std::string staged;    // Its name in ContainerFiles::dir. Nothing may write to that file.
+  bool is_tree = false;  // The file is an archive (blobs/archive.h).
+  int64_t size = 0;
+  // Returns a directory that has only this input, at that absolute path. Empty: it is copied.
+  std::function<absl::StatusOr<std::string>(const std::string& path, const Owner&)> make_layer = {};
+};
+
 // The files that a container of `run` gets and leaves. Paths are the container's, and relative ones
 // start at its working directory.
 struct ContainerFiles {
@@ -103,6 +115,7 @@ struct ContainerFiles {
   std::vector<std::string> inputs;
   bool has_stdin = false;
   std::vector<std::string> outputs;  // Directories are created up to the last slash of each.
+  std::vector<LargeInput> large;     // Placed in this order, and before `inputs`.
 };
 
 // The limits that a pod's shim enforces, so that they hold while no kubelet runs.

@@ -315,7 +315,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
     return absl::InvalidArgumentError(
         "the pod was started by a version of Skiff that cannot add devices: recreate the pod");
   }
-  SKIFF_ASSIGN_OR_RETURN(const Image image, images.Find(container.image));
+  SKIFF_ASSIGN_OR_RETURN(Image image, images.Find(container.image));
   SKIFF_ASSIGN_OR_RETURN(const User user, ResolveUser(container, image));
   Launch launch;
   launch.image_id = image.id;
@@ -340,7 +340,8 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
     EnterPodRoot(pod, &script);
   }
   Script inputs;
-  SKIFF_RETURN_IF_ERROR(PlaceImageInputs(container, place, cwd, user, &inputs));
+  SKIFF_ASSIGN_OR_RETURN(const auto layers, LayerImageInputs(container, place, cwd, user, &image));
+  SKIFF_RETURN_IF_ERROR(PlaceImageInputs(container, place, cwd, user, layers, &inputs));
   SKIFF_ASSIGN_OR_RETURN(const HookSteps hooks, HookSteps::Prepare(pod, container, place));
   SKIFF_RETURN_IF_ERROR(
       AddRoot(pod, container, place, images, image, launch.pids, mounts,

@@ -12,6 +12,7 @@ namespace {
 std::vector<std::string> TransferredPaths(const ContainerFiles& files) {
   std::vector<std::string> paths = files.inputs;
   paths.insert(paths.end(), files.outputs.begin(), files.outputs.end());
+  for (const LargeInput& input : files.large) paths.push_back(input.path);
   return paths;
 }
 
@@ -20,10 +21,19 @@ bool IsAtOrBelow(const std::string& path, const std::string& dir) {
 }
 
 // `prefix` goes before relative paths.
-void AddFileSteps(const ContainerFiles& files, const std::string& prefix, Script* script) {
+void AddFileSteps(const ContainerFiles& files, const std::string& prefix, const InputLayers& layers,
+                  Script* script) {
   const auto full = [&prefix](const std::string& path) {
     return absl::StartsWith(path, "/") ? path : prefix + path;
   };
+  for (size_t i = 0; i < files.large.size(); ++i) {
+    if (layers.inputs.contains(i)) {
+      if (layers.marker.empty()) continue;
+      script->Step({"input-skip-if-mounted"});
+    }
+    const LargeInput& input = files.large[i];
+    script->Step({input.is_tree ? "input-tree" : "input-file", input.staged, full(input.path)});
+  }
   for (size_t i = 0; i < files.inputs.size(); ++i) {
     script->Step({"input-file", absl::StrCat(i), full(files.inputs[i])});
   }
@@ -66,7 +76,8 @@ absl::Status KeepFilesOutOfMounts(const ContainerSpec& container, const std::str
 }
 
 absl::Status PlaceImageInputs(const ContainerSpec& container, const ContainerPlace& place,
-                              const std::string& cwd, const User& user, Script* script) {
+                              const std::string& cwd, const User& user, const InputLayers& layers,
+                              Script* script) {
   const bool has_files = !container.files.dir.empty();
   if (!has_files && (!container.owns_working_dir || place.shim_version < 5))
     return absl::OkStatus();
@@ -76,12 +87,13 @@ absl::Status PlaceImageInputs(const ContainerSpec& container, const ContainerPla
   }
   script->Step({"input-parents", cwd + "/"});
   if (!has_files) return absl::OkStatus();
-  AddFileSteps(container.files, cwd + "/", script);
-  return RecordOutputRoot(container.files.dir, {place.dir + "/upper", cwd, /*on_host=*/false});
+  AddFileSteps(container.files, cwd + "/", layers, script);
+  return RecordOutputRoot(container.files.dir,
+                          {place.dir + "/upper", cwd, /*on_host=*/false, layers.dirs});
 }
 
 absl::Status PlaceProcessInputs(const ContainerSpec& container, const std::string& work,
-                                Script* script) {
+                                Script* script, const InputLayers& layers) {
   if (container.files.dir.empty()) return absl::OkStatus();
   for (const std::string& path : TransferredPaths(container.files)) {
     if (container.working_dir.empty() && !absl::StartsWith(path, "/")) continue;
@@ -89,8 +101,20 @@ absl::Status PlaceProcessInputs(const ContainerSpec& container, const std::strin
         absl::StrCat("the input or output \"", path, "\" is outside the private directory of a ",
                      "container without an image: use a relative path and no working directory"));
   }
-  AddFileSteps(container.files, "", script);
-  return RecordOutputRoot(container.files.dir, {work, "/", /*on_host=*/true});
+  AddFileSteps(container.files, "", layers, script);
+  return RecordOutputRoot(container.files.dir,
+                          {work, "/", /*on_host=*/true, layers.dirs, layers.marker});
+}
+
+absl::Duration LongestInputCopy(const ContainerFiles& files) {
+  // A slow disk; a tree may consist of empty files.
+  constexpr int64_t kFileBytesPerSecond = 4 << 20;
+  constexpr int64_t kTreeBytesPerSecond = 64 << 10;
+  absl::Duration time;
+  for (const LargeInput& input : files.large) {
+    time += absl::Seconds(input.size / (input.is_tree ? kTreeBytesPerSecond : kFileBytesPerSecond));
+  }
+  return time;
 }
 
 Script MakeMappedWorkingDir(const ContainerSpec& container, const ContainerPlace& place,

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "runtime/linux/container_script.h"
+#include "runtime/linux/input_layers.h"
 #include "runtime/linux/mounts.h"
 
 namespace skiff::runtime {
@@ -24,12 +25,16 @@ absl::Status KeepFilesOutOfMounts(const ContainerSpec& container, const std::str
 
 // For a container of an image. The steps run after pivot_root, before anything is mounted.
 absl::Status PlaceImageInputs(const ContainerSpec& container, const ContainerPlace& place,
-                              const std::string& cwd, const User& user, Script* script);
+                              const std::string& cwd, const User& user, const InputLayers& layers,
+                              Script* script);
 
 // For a `process` container. The steps run as its user, in its private directory `work`.
 // kFailedPrecondition: a path is outside that directory.
 absl::Status PlaceProcessInputs(const ContainerSpec& container, const std::string& work,
-                                Script* script);
+                                Script* script, const InputLayers& layers = {});
+
+// Returns how much longer than usual the container's start may take.
+absl::Duration LongestInputCopy(const ContainerFiles& files);
 
 // The steps that create the working directory for `user` in a pod with a user namespace. They run
 // before a mount at or below it would create it for root.

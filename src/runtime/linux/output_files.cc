@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <memory>
 #include <set>
@@ -45,12 +46,13 @@ const std::string& CurrentBootId() {
   return *kId;
 }
 
-// Returns the directory, the flag `on_host`, the working directory and the boot ID, or empty texts.
+// Returns the directory, the flag `on_host`, the working directory, the boot ID and the marker, or
+// empty texts; and then the lower directories.
 absl::StatusOr<std::vector<std::string>> ReadOutputRoot(const std::string& files_dir) {
   const auto record = ReadFileContents(files_dir + kOutputRootRecord);
   if (!record.ok() && !absl::IsNotFound(record.status())) return record.status();
   std::vector<std::string> fields = absl::StrSplit(record.value_or(""), '\0');
-  fields.resize(4);
+  fields.resize(std::max<size_t>(fields.size(), 5));
   return fields;
 }
 
@@ -176,9 +178,19 @@ std::string ContainerPath(const std::string& cwd, const std::string& path) {
 
 absl::Status RecordOutputRoot(const std::string& files_dir, const OutputRoot& root) {
   const absl::string_view separator("\0", 1);
-  return WriteRecord(files_dir + kOutputRootRecord,
-                     absl::StrCat(root.dir, separator, root.on_host, separator, root.cwd, separator,
-                                  CurrentBootId()));
+  std::string record = absl::StrCat(root.dir, separator, root.on_host, separator, root.cwd,
+                                    separator, CurrentBootId(), separator, root.lower_marker);
+  for (const std::string& dir : root.lower_dirs) absl::StrAppend(&record, separator, dir);
+  return WriteRecord(files_dir + kOutputRootRecord, record);
+}
+
+absl::StatusOr<OutputRoot> ReadOutputRootRecord(const std::string& files_dir) {
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> fields, ReadOutputRoot(files_dir));
+  OutputRoot root{fields[0], fields[2], fields[1] != "0"};
+  if (fields[4].empty() || access(fields[4].c_str(), F_OK) == 0) {
+    root.lower_dirs.assign(fields.begin() + 5, fields.end());
+  }
+  return root;
 }
 
 absl::Status CheckOutputsSurvived(const std::string& files_dir) {

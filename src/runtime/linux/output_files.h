@@ -21,9 +21,13 @@ struct OutputRoot {
   std::string dir;       // On the host; it stands for the container's "/".
   std::string cwd;       // In the container.
   bool on_host = false;  // The container could make hard links to the host's files there.
+  std::vector<std::string> lower_dirs = {};  // The layers of its inputs, below `dir`.
+  std::string lower_marker = {};  // Unless it is empty, they count only if this file exists.
 };
 // Writes a record into `files_dir` (ContainerFiles::dir), for ReadOutputs.
 absl::Status RecordOutputRoot(const std::string& files_dir, const OutputRoot& root);
+// Has only the layers that count. Without a record, `dir` is empty.
+absl::StatusOr<OutputRoot> ReadOutputRootRecord(const std::string& files_dir);
 
 // Checks that the files of a container that has run are as it left them. kNotFound: they are gone,
 // or the host rebooted before they were synced. Other errors are worth a retry.

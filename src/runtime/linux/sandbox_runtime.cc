@@ -28,6 +28,7 @@
 #include "runtime/linux/attempt_state.h"
 #include "runtime/linux/bounded_disk.h"
 #include "runtime/linux/head_process.h"
+#include "runtime/linux/input_steps.h"
 #include "runtime/linux/missing_limits.h"
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/orphan_reaper.h"
@@ -510,7 +511,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
                         container.stdin_once ? "o" : ""),
            absl::StrCat(options_.log_max_bytes, " ", options_.log_max_files),
            LimitsWord(container, launch.stop_signal), DeadlineWord(container.limits.pod_deadline)},
-          kLongestOrder));
+          kLongestOrder + LongestInputCopy(container.files)));
   if (absl::StartsWith(answer, "busy ")) return absl::ResourceExhaustedError(answer.substr(5));
   if (!absl::StartsWith(answer, "ok ")) {
     return absl::FailedPreconditionError(answer.substr(std::min<size_t>(4, answer.size())));

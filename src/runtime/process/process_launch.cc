@@ -118,7 +118,14 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
   JoinGroups(place, &script);
   script.Step({"slave"});
   if (pod.no_network) MaskHostResolvers(&script);
+  User user;
+  user.uid = uid;
+  user.gid = gid;
+  user.groups = container.supplemental_groups;
+  launch.user = user;
   SKIFF_RETURN_IF_ERROR(OpenInputs(container, place, &script));
+  SKIFF_ASSIGN_OR_RETURN(const auto layers,
+                         LayerProcessInputs(container, place, work, user, &script));
   // An overlay costs a tenth of a copy, but it is read-only, and only root may write to /dev
   // anyway.
   const bool overlays_dev = uid != 0 && place.shim_version >= 3;
@@ -136,11 +143,6 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
     SKIFF_ASSIGN_OR_RETURN(mask,
                            CapabilityMask(container.add_capabilities, container.drop_capabilities));
   }
-  User user;
-  user.uid = uid;
-  user.gid = gid;
-  user.groups = container.supplemental_groups;
-  launch.user = user;
   program.Step({"nonewprivs"});  // The host has setuid programs.
   SKIFF_RETURN_IF_ERROR(AddRights(container, user, mask, place.filters, &program));
   std::vector<std::pair<std::string, std::string>> env = {{"PATH", kPath}, {"HOME", work}};
@@ -155,7 +157,7 @@ absl::StatusOr<Launch> ProcessLaunch(const PodSpec& pod, const ContainerSpec& co
   argv.insert(argv.end(), container.args.begin(), container.args.end());
   AddEnvironment(env, &program);
   script.Append(program.bytes());
-  SKIFF_RETURN_IF_ERROR(PlaceProcessInputs(container, work, &script));
+  SKIFF_RETURN_IF_ERROR(PlaceProcessInputs(container, work, &script, layers));
   AddArguments(argv, &script);
   return launch;
 }

@@ -8,10 +8,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "input_tree.h"
 #include "pod_users.h"
 
 /* The directory in which the kubelet has staged the inputs. */
@@ -19,6 +21,8 @@ static int source = -1;
 /* The owner of what is created; -1 leaves it to the kernel. */
 static uid_t owner = (uid_t)-1;
 static gid_t group = (gid_t)-1;
+static int overlay_is_mounted = 0;
+static int skips_next_step = 0;
 
 /* Creates the missing directories of `path`, up to its last slash. */
 static int make_parents(char* path) {
@@ -45,6 +49,17 @@ static int copy_file(const char* name, char* path) {
   return close(to);
 }
 
+static int copy_tree(const char* name, char* path) {
+  int from = make_parents(path) != 0 ? -1 : openat(source, name, O_RDONLY | O_CLOEXEC);
+  return from < 0 || unpack_input_tree(from, path, owner, group) != 0 ? -1 : close(from);
+}
+
+/* Some file systems cannot hold an upper directory, and the inputs are copied there. */
+static int try_overlay(const char* target, const char* options, const char* marker) {
+  overlay_is_mounted = mount("overlay", target, "overlay", 0, options) == 0;
+  return overlay_is_mounted ? mkdir(marker, 0700) : 0;
+}
+
 static int redirect_stdin(const char* name) {
   int from = openat(source, name, O_RDONLY | O_CLOEXEC);
   return from < 0 || dup2(from, 0) != 0 ? -1 : close(from);
@@ -60,13 +75,27 @@ int give_cwd_to_input_owner(void) {
  * input-map-owner        turns that owner from IDs of the pod's user namespace into the host's
  * input-parents PATH     creates the missing directories of PATH
  * input-file NAME PATH   copies a staged file to PATH, replacing what is there
+ * input-tree NAME PATH   unpacks a staged archive into the directory PATH
+ * input-overlay DIR OPTIONS MARKER   tries to mount an overlay, and creates MARKER if it could
+ * input-skip-if-mounted  then leaves out the next of these steps
  * input-stdin NAME       makes a staged file standard input
  * input-end              closes the staging directory */
 int execute_input_step(const char* op, char** words, int count, char* problem, size_t size) {
   int result = -1;
   const char* action = "execute the step";
   errno = EINVAL;
-  if (strcmp(op, "input-source") == 0 && count == 1) {
+  if (skips_next_step) {
+    result = skips_next_step = 0;
+  } else if (strcmp(op, "input-skip-if-mounted") == 0 && count == 0) {
+    skips_next_step = overlay_is_mounted;
+    result = 0;
+  } else if (strcmp(op, "input-overlay") == 0 && count == 3) {
+    action = "create";
+    result = try_overlay(words[0], words[1], words[2]);
+  } else if (strcmp(op, "input-tree") == 0 && count == 2 && words[1][0] != '\0') {
+    action = "write the input directory";
+    result = copy_tree(words[0], words[1]);
+  } else if (strcmp(op, "input-source") == 0 && count == 1) {
     action = "open the inputs in";
     result = source = open(words[0], O_PATH | O_DIRECTORY | O_CLOEXEC);
   } else if (strcmp(op, "input-owner") == 0 && count == 2) {
