@@ -16,7 +16,7 @@
 #include "base/thread.h"
 #include "base/user_namespace.h"
 #include "node/containers/pod_spec.h"
-#include "node/containers/run_files.h"
+#include "node/containers/run_outputs.h"
 #include "node/csi/csi_volumes.h"
 #include "node/pods/host_network_ports.h"
 #include "node/pods/pod_refusal.h"
@@ -504,6 +504,7 @@ void Node::Sync(const std::string& uid) {
       probes_.Forget(uid);
       volumes_.Forget(uid);
       devices_.Forget(uid);
+      run_inputs_.Forget(uid);
       pods_.erase(uid);
       return;
     }
@@ -540,7 +541,9 @@ void Node::Sync(const std::string& uid) {
     plan.action = PodPlan::Action::kStartSandbox;
   }
   const bool starts = plan.action == PodPlan::Action::kStartContainer;
-  const bool waits = WaitsForImage(*pod, plan) || (starts && csi_ && csi_->IsPending(uid));
+  if (plan.whole_pod || IsTerminal(pod->object->As<corev1::Pod>())) run_inputs_.Forget(uid);
+  const bool waits = WaitsForImage(*pod, plan) ||
+                     (starts && ((csi_ && csi_->IsPending(uid)) || run_inputs_.IsPending(uid)));
   if (waits || shutdown_.Forbids(*pod, plan)) plan.action = PodPlan::Action::kNone;
   if (plan.whole_pod && !pod->memory.ending_since) BeginEndingPod(context_, now, *pod);
   if (!pod_status_.Delays(uid, *pod, plan)) pod_status_.Write(uid);

@@ -22,6 +22,7 @@
 #include "client/informer.h"
 #include "client/node_api.h"
 #include "node/containers/pod_spec.h"
+#include "node/containers/run_inputs.h"
 #include "node/devices/device_allocator.h"
 #include "node/eviction/evictor.h"
 #include "node/logs/log_links.h"
@@ -270,6 +271,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   std::unique_ptr<CsiVolumes> csi_;        // Null until then, and if pods are simulated.
   std::shared_ptr<StatsSampler> sampler_;  // Null until usage is first read.
   PodShutdown shutdown_{context_, csi_};
+  RunInputs run_inputs_{context_};
 };
 
 }  // namespace skiff::node

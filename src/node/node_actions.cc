@@ -423,8 +423,10 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   PodPlaces places = PlacesOf(uid, *now);
   places.service_env = std::move(services);
   places.warn = context_.WarnerFor(uid);
-  if (csi_ != nullptr && runtime->RunsProcesses() &&
-      !csi_->Request(object->As<corev1::Pod>(), references, &places)) {
+  const bool has_volumes = csi_ == nullptr || !runtime->RunsProcesses() ||
+                           csi_->Request(object->As<corev1::Pod>(), references, &places);
+  auto inputs = has_volumes ? run_inputs_.Request(uid, plan.container, references) : std::nullopt;
+  if (!inputs) {
     now->busy = false;
     return Look(uid);
   }
@@ -432,7 +434,8 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   RunAction(
       uid,
       [runtime, object, plan, deadline, places, references, uid, options = &options_,
-       puller = PullerOf(*now), add_plugin_devices = devices_.EditFor(uid, plan.container),
+       inputs = *std::move(inputs), puller = PullerOf(*now),
+       add_plugin_devices = devices_.EditFor(uid, plan.container),
        check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
@@ -456,7 +459,8 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         SKIFF_RETURN_IF_ERROR(
             AssignDevices(options->devices, places.volumes_dir, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(add_plugin_devices(&*spec));
-        SKIFF_RETURN_IF_ERROR(StageRunFiles(typed, places, references, &*spec));
+        SKIFF_RETURN_IF_ERROR(
+            StageRunFiles(typed, places, references, inputs, options->blob_cache, &*spec));
         spec->limits = ShimLimitsOf(typed, *container, deadline);
         return runtime->StartContainer(uid, *spec).status();
       },

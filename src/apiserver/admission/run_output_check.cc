@@ -1,5 +1,6 @@
 #include "apiserver/admission/run_output_check.h"
 
+#include "client/run_data.h"
 #include "client/run_protocol.h"
 
 namespace skiff::apiserver {
@@ -34,7 +35,8 @@ std::string CheckRunOutputSecret(const AdmissionRequest& request, const std::str
   const api::ObjectPtr pod =
       request.find(api::ResourceOf<corev1::Pod>(), request.name_space, pod_name->second);
   if (pod == nullptr || pod->As<corev1::Pod>().spec().node_name() != node ||
-      pod->meta().annotations().count(client::kRunOutputsAnnotation) == 0 ||
+      (!pod->meta().annotations().contains(client::kRunOutputsAnnotation) &&
+       !pod->meta().annotations().contains(client::kRunDataAnnotation)) ||
       !IsOutputNameOf(meta.name(), pod->meta().uid())) {
     return kOnlyOutputs;
   }

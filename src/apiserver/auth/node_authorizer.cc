@@ -8,6 +8,7 @@
 #include "api/ingress_class.h"
 #include "api/selector.h"
 #include "apiserver/auth/node_identity.h"
+#include "client/run_data.h"
 #include "client/run_protocol.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 #include "k8s.io/api/storage/v1/generated.pb.h"
@@ -80,6 +81,7 @@ bool PodUsesSecret(const corev1::Pod& pod, absl::string_view name) {
   };
   return AnyContainer(pod.spec(), in_container) ||
          absl::c_linear_search(client::RunInputNames(pod.metadata()), name) ||
+         absl::c_linear_search(client::RunSourceNames(pod.metadata()), name) ||
          absl::c_any_of(pod.spec().volumes(), in_volume) ||
          absl::c_any_of(pod.spec().image_pull_secrets(),
                         [&](const auto& secret) { return secret.name() == name; });
@@ -184,7 +186,8 @@ class NodeRelations {
     }
     // NodeRestriction limits these Secrets to the outputs of the node's pods.
     if (resource == "secrets" && asked.verb == "create") {
-      return Uses(PodHasAnnotation, asked.name_space, client::kRunOutputsAnnotation);
+      return Uses(PodHasAnnotation, asked.name_space, client::kRunDataAnnotation) ||
+             Uses(PodHasAnnotation, asked.name_space, client::kRunOutputsAnnotation);
     }
     if (!IsVerbAmong(asked.verb, "get list watch")) return false;
     if (resource == "pods") return ReadsOwn<corev1::Pod>(asked);

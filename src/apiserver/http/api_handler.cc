@@ -289,7 +289,7 @@ bool ApiHandler::HandleMeta(const ExchangePtr& exchange, const User& user) {
   } else if (path == "/version" || path == "/version/") {
     // Other servers ignore the parameter, which lets a client find out what it may rely on.
     const bool features = exchange->request().HasQuery("skiffFeatures");
-    SendJson(*exchange, 200, features ? R"({"skiffFeatures":["run"]})" : VersionJson());
+    SendJson(*exchange, 200, features ? R"({"skiffFeatures":["run","blobs"]})" : VersionJson());
   } else if (path == "/metrics") {
     CountStoredObjects(server_, metrics_);
     exchange->Send(Response::Text(200, metrics_->Text(), "text/plain; version=0.0.4"));

@@ -1,12 +1,11 @@
-// Moves the files of a pod of `run` between its Secrets (client/run_protocol.h) and the runtime.
-//
-// The outputs are stored before the pod's status says that the container has ended, so a client
-// that sees the Job finished finds them. A kubelet that restarts in between stores them again.
+// Hands the inputs of a pod of `run`, or of a sandbox, to the runtime. They come from its Secrets
+// (client/run_protocol.h) and from the node's cache (run_inputs.h).
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "node/containers/run_inputs.h"
 #include "node/pods/node_context.h"
 
 namespace skiff::node {
@@ -14,20 +13,13 @@ namespace skiff::node {
 // Returns `references` and those of the pod's inputs. Pure.
 std::vector<std::string> WithRunInputs(const corev1::Pod& pod, std::vector<std::string> references);
 
-// Writes the inputs into the pod's volumes directory, and sets `spec->files`. Blocks.
-// kFailedPrecondition: the container can never start.
+// Returns runtime::ContainerFiles::dir.
+std::string RunFilesDir(const PodPlaces& places);
+
+// Writes the inputs into the pod's volumes directory, and sets `spec->files`. `cache` is that of
+// `fetched`. Blocks. kFailedPrecondition: the container can never start.
 absl::Status StageRunFiles(const corev1::Pod& pod, const PodPlaces& places,
-                           const References& references, runtime::ContainerSpec* spec);
-
-// Returns whether the container has ended and its outputs are not stored yet.
-bool AwaitsRunOutputs(const PodRecord& pod);
-
-// Returns whether the status of such a pod must first show that the container started. Otherwise
-// the pod runs again if the node loses its records, and since stored outputs are immutable, those
-// of the first run would pass for those of the second.
-bool MustReportRunStart(const PodRecord& pod);
-
-// Stores the outputs, and then syncs the pod, which is busy meanwhile. Call on the node's loop.
-void StoreRunOutputs(const NodeContext& node, const std::string& uid);
+                           const References& references, const FetchedInputs& fetched,
+                           blobs::NodeCache* cache, runtime::ContainerSpec* spec);
 
 }  // namespace skiff::node

@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "node/logs/log_files.h"
+#include "node/logs/log_losses.h"
 
 namespace skiff::node {
 namespace {
@@ -30,23 +31,6 @@ constexpr size_t kMostOnTheWay = 1 << 20;
 constexpr absl::Duration kLongestWaitForStatus = absl::Seconds(10);
 
 constexpr absl::Duration kLongestWaitForPods = absl::Seconds(10);
-
-// Returns a line for each loss in the log of an exited container, other than by rotation.
-std::string DescribeLogLosses(const runtime::ContainerState& state, const std::string& path) {
-  if (state.phase != runtime::ContainerPhase::kExited || state.reason == "StartError") return "";
-  std::string lines;
-  if (state.unlogged_bytes > 0) {
-    absl::StrAppend(&lines, "skiff: the node could not write ", state.unlogged_bytes,
-                    " bytes of stdout and stderr to the log; its disk may have been full\n");
-  }
-  struct stat info {};
-  if (stat(path.c_str(), &info) != 0 || info.st_size < state.log_file_bytes) {
-    lines += "skiff: the log file was removed or truncated after the command ended\n";
-  } else if (state.stop_cause == runtime::StopCause::kUnrecorded) {
-    lines += "skiff: the node stopped abruptly, so the end of the log may be missing\n";
-  }
-  return lines;
-}
 
 // Clients read the pod's status when a followed log ends, so the log ends only after that status
 // has the container's exit.
@@ -149,9 +133,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
         options_.offset_bytes > 0 || options_.tail_lines || options_.since) {
       return;
     }
-    if (skipped_ == 0) return Emit(losses);
-    Emit(absl::StrCat("skiff: log rotation dropped the first ", skipped_,
-                      " bytes of stdout and stderr\n", losses));
+    Emit(DescribeRotationLoss(skipped_) + losses);
   }
 
   // Adds a line for the files that rotation has deleted before they were opened. The next file

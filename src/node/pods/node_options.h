@@ -17,6 +17,10 @@
 #include "node/pods/pod_plan.h"
 #include "runtime/runtime.h"
 
+namespace skiff::blobs {
+class NodeCache;
+}
+
 namespace skiff::runtime {
 class ImagePuller;
 }
@@ -78,6 +82,7 @@ struct NodeOptions {
   std::vector<MissingFeature> missing_features;  // Of the runtimes that have shims.
   bool strict = false;                           // Rejects pods that ask for what is missing.
   LimitationLog* limitation_log = nullptr;       // Optional; outlives the node.
+  blobs::NodeCache* blob_cache = nullptr;        // Likewise.
 };
 
 }  // namespace skiff::node

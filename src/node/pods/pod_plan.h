@@ -81,6 +81,7 @@ struct PodMemory {
   bool image_unavailable = false;
   bool outputs_done = false;
   std::string output_error;
+  std::string input_error;                  // Why a blob among the inputs cannot be had.
   std::optional<absl::Time> shim_deadline;  // What this kubelet last told the pod's shim.
   // What the pod asks for and the host cannot provide, a line each. Nothing until it is checked.
   std::optional<std::string> unmet_requests;

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/pod_resources.h"
+#include "client/run_data.h"
 #include "client/run_protocol.h"
 
 namespace skiff::node {
@@ -24,6 +25,8 @@ absl::Time RunDeadline(const corev1::Pod& pod, const std::optional<runtime::PodS
 std::optional<Refusal> RunFailure(const corev1::Pod& pod,
                                   const std::optional<runtime::PodState>& state,
                                   const PodMemory& memory, absl::Time now) {
+  if (!memory.input_error.empty())
+    return Refusal{client::kInputUnavailableReason, memory.input_error};
   if (!client::IsRunPod(pod.metadata())) return std::nullopt;
   if (!memory.output_error.empty()) {
     return Refusal{client::kRunOutputLostReason,

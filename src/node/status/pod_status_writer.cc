@@ -5,7 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "api/containers.h"
 #include "api/same.h"
-#include "node/containers/run_files.h"
+#include "node/containers/run_outputs.h"
 #include "node/devices/device_allocator.h"
 #include "node/pods/pod_status.h"
 
