@@ -34,6 +34,13 @@ absl::Status LocalCluster::WithParts(absl::FunctionRef<absl::Status(const OpenPa
   });
 }
 
+absl::StatusOr<std::shared_ptr<blobs::BlobStore>> LocalCluster::Blobs() {
+  return ThroughGate([&]() -> absl::StatusOr<std::shared_ptr<blobs::BlobStore>> {
+    if (auto store = parts_.blobs.store()) return store;
+    return absl::UnimplementedError("simulated members store no blobs");
+  });
+}
+
 std::string LocalCluster::kubeconfig() const {
   // A forked child must not take the lock that another thread may have held.
   return parts_.api.AdminKubeconfig(/*rotated=*/!inherited());

@@ -65,7 +65,8 @@ class Components {
   operations::manifests::ManifestsComponent& manifests =
       list.Add<operations::manifests::ManifestsComponent>(base, plane, objects);
 
-  server::NodesComponent& nodes = list.Add<server::NodesComponent>(base, plane, pod_rules_);
+  server::BlobsComponent& blobs = list.Add<server::BlobsComponent>(base, plane);
+  server::NodesComponent& nodes = list.Add<server::NodesComponent>(base, plane, blobs, pod_rules_);
   server::ImagesComponent& images = list.Add<server::ImagesComponent>(base, objects, nodes);
   harness::HarnessComponent& harness =
       list.Add<harness::HarnessComponent>(base, plane, nodes, hosted);
@@ -73,8 +74,8 @@ class Components {
       base, plane, hosted, owner_, [this] { return &api.certificates(); });
   // The host's controllers see the pods' graceful end, but not the end of the nodes.
   Component& stop_controllers = list.Add({.stop = [this] { hosted.StopControllers(); }});
-  server::ApiComponent& api =
-      list.Add<server::ApiComponent>(base, plane, nodes, images, Call(&Components::ApiAdditions));
+  server::ApiComponent& api = list.Add<server::ApiComponent>(base, plane, blobs, nodes, images,
+                                                             Call(&Components::ApiAdditions));
   // The admin socket opens early, for a member that waits for a quorum, but closes with the API.
   Component& close_admin = list.Add({.stop = [this] { admin.Stop({}).IgnoreError(); }});
   // Pods stop before the API closes, because preStop hooks and exiting programs may call it.

@@ -127,6 +127,7 @@ class LocalCluster final : public ProcessBound,
     return Inside([&] { return sdk::StoreMetric(metric, &objects(), client(), front()); });
   }
   std::vector<HostLimitation> HostLimitations() const override;
+  absl::StatusOr<std::shared_ptr<blobs::BlobStore>> Blobs() override;
 
  private:
   class Acting;

@@ -9,6 +9,7 @@
 #include "sdk/images/image_config.h"
 #include "sdk/pods/workload_pods.h"
 #include "sdk/sandboxes/pod_sandbox.h"
+#include "sdk/transport/user_blobs.h"
 #include "sdk/transport/user_client.h"
 
 namespace skiff::cluster {
@@ -37,6 +38,13 @@ class LocalCluster::Acting final
   absl::StatusOr<ApiResponse> Request(const ApiRequest& request) override {
     return Enter(
         [&](State& state) { return state.cluster->parts_.api.Request(request, state.user.get()); });
+  }
+  absl::StatusOr<std::shared_ptr<blobs::BlobStore>> Blobs() override {
+    SKIFF_ASSIGN_OR_RETURN(auto store, Enter([](State& state) { return state.cluster->Blobs(); }));
+    return std::make_shared<sdk::UserBlobs>(
+        std::move(store), [state = state_](const char* verb, const std::string& name_space) {
+          return state->Enter([&] { return state->Authorize(verb, {"secrets", name_space, ""}); });
+        });
   }
   absl::Status PublishMetric(const PublishedMetric& metric) override {
     return Enter([&](State& state) {

@@ -6,6 +6,7 @@
 #include "api/custom_kind.h"
 #include "api/patch.h"
 #include "api/scale.h"
+#include "base/host_call.h"
 #include "base/status.h"
 #include "k8s.io/api/autoscaling/v1/generated.pb.h"
 #include "loops/await.h"
@@ -99,8 +100,9 @@ absl::Status WorkloadCalls::Scale(const ObjectRef& object, int32_t replicas) {
 }
 
 absl::StatusOr<Job> WorkloadCalls::Run(const RunOptions& options) {
-  SKIFF_ASSIGN_OR_RETURN(const SubmittedJob job,
-                         OnLargeStack([&] { return SubmitRun(this, options); }));
+  SKIFF_ASSIGN_OR_RETURN(const SubmittedJob job, AsSleeper([&] {
+                           return GuardHostCall([&] { return SubmitRun(this, options); });
+                         }));
   return Job(this, job.ref.name, options.name_space);
 }
 
@@ -134,7 +136,8 @@ absl::StatusOr<ClusterTraits> WorkloadCalls::Traits() {
   return With([](const OpenParts& parts) -> absl::StatusOr<ClusterTraits> {
     return ClusterTraits{.foreign = parts.target == RunTarget::kKubernetes,
                          .simulated = parts.target == RunTarget::kSimulated,
-                         .virtual_clock = parts.options.clock == ClockKind::kVirtual};
+                         .virtual_clock = parts.options.clock == ClockKind::kVirtual,
+                         .knows_blobs = parts.knows_blobs};
   });
 }
 

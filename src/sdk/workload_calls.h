@@ -40,6 +40,12 @@ class WorkloadCalls : public ClusterAccess {
                                        const std::string& name_space) override;
   absl::StatusOr<JobResult> FinishJob(const ObjectRef& job, absl::Duration timeout) override;
 
+  absl::StatusOr<Upload> UploadFile(const Input& source, const UploadOptions& options) override;
+  absl::StatusOr<Upload> FindUpload(const std::string& name,
+                                    const std::string& name_space) override;
+  absl::StatusOr<std::vector<Upload>> ListUploads(const std::string& name_space) override;
+  absl::Status DeleteUpload(const std::string& name, const std::string& name_space) override;
+
   absl::StatusOr<ClusterTraits> Traits() override;
   absl::Status ExplainTimeout(const std::string& message, const ObjectRef& object,
                               bool clock_was_still) override;
@@ -58,6 +64,7 @@ class WorkloadCalls : public ClusterAccess {
     OpenStreams& streams;
     RunTarget target;  // What runs the pods.
     bool connected = false;
+    bool knows_blobs = true;
   };
   // Calls `call` unless the cluster is closed; the parts stay until it returns.
   virtual absl::Status WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) = 0;

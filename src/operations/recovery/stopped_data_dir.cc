@@ -35,12 +35,28 @@ constexpr char kSetAsidePrefix[] = "replaced-";
 
 // What Skiff creates in a data directory. Those that identify one come last, so that an interrupted
 // deletion can be repeated.
-constexpr std::array kDataDirEntries = {
-    "backup-origin",    "backup-hooks", "backup-mount",   "nodes",           "images",
-    "rootless-network", "pki",          "network.json",   "store.restoring", "store.reencrypting",
-    "admin.sock",       "api-address",  "join-tokens",    "temporary",       "datastore",
-    "worker",           "member",       "datastore.lock", "store",           "backup.restoring",
-    "pod-network"};
+constexpr std::array kDataDirEntries = {"backup-origin",
+                                        "backup-hooks",
+                                        "backup-mount",
+                                        "blobs",
+                                        "nodes",
+                                        "images",
+                                        "rootless-network",
+                                        "pki",
+                                        "network.json",
+                                        "store.restoring",
+                                        "store.reencrypting",
+                                        "admin.sock",
+                                        "api-address",
+                                        "join-tokens",
+                                        "temporary",
+                                        "datastore",
+                                        "worker",
+                                        "member",
+                                        "datastore.lock",
+                                        "store",
+                                        "backup.restoring",
+                                        "pod-network"};
 
 std::vector<std::string> NamesInDirectory(const std::string& directory) {
   std::vector<std::string> out;

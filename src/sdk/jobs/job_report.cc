@@ -2,11 +2,31 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "sdk/jobs/job_outputs.h"
 
 namespace skiff::sdk {
 namespace {
+
+std::string LogErrorOf(absl::string_view losses) {
+  return absl::StrReplaceAll(absl::StripSuffix(losses, "\n"), {{"skiff: ", ""}, {"\n", "; "}});
+}
+
+absl::StatusOr<blobs::DecodedLog> ReadStoredLog(ClusterAccess* cluster, const ObjectRef& job,
+                                                const JobResult& result) {
+  SKIFF_ASSIGN_OR_RETURN(const auto stored, StoredResults::Open(cluster, job, result));
+  return stored->ReadLog();
+}
+
+// Returns the stored log of a Job that has ended.
+absl::StatusOr<std::string> ReadFinalLog(Cluster* cluster, const ObjectRef& job,
+                                         int64_t offset_bytes) {
+  SKIFF_ASSIGN_OR_RETURN(ClusterAccess* const access, ClusterAccess::Of(cluster));
+  SKIFF_ASSIGN_OR_RETURN(const JobResult result, cluster->WaitJob(job, absl::ZeroDuration()));
+  SKIFF_ASSIGN_OR_RETURN(const blobs::DecodedLog log, ReadStoredLog(access, job, result));
+  return log.output.substr(std::min(static_cast<size_t>(offset_bytes), log.output.size()));
+}
 
 absl::Status ReadLastContainerLog(Cluster* cluster, const std::string& name_space,
                                   JobReport* done) {
@@ -27,8 +47,7 @@ absl::Status ReadLastContainerLog(Cluster* cluster, const std::string& name_spac
   const size_t apart = done->out.size() + done->err.size();
   if (apart < done->output.size()) return absl::NotFoundError("it was removed while it was read");
   if (apart > done->output.size()) {
-    done->log_error = absl::StrReplaceAll(done->err.substr(0, apart - done->output.size() - 1),
-                                          {{"skiff: ", ""}, {"\n", "; "}});
+    done->log_error = LogErrorOf(done->err.substr(0, apart - done->output.size()));
   }
   return absl::OkStatus();
 }
@@ -38,13 +57,33 @@ absl::Status ReadLastContainerLog(Cluster* cluster, const std::string& name_spac
 absl::Status ReadReportFiles(ClusterAccess* cluster, const ObjectRef& job, JobReport* report) {
   SKIFF_ASSIGN_OR_RETURN(const ClusterTraits traits, cluster->Traits());
   report->streams_merged = traits.foreign;
-  return traits.foreign ? absl::OkStatus() : ReadJobOutputs(cluster, job, report);
+  if (traits.foreign) return absl::OkStatus();
+  const auto stored = StoredResults::Open(cluster, job, *report);
+  if (stored.ok()) return (*stored)->LoadOutputs(report);
+  if (!absl::IsNotFound(stored.status())) return stored.status();
+  // Its TTL has passed.
+  report->file_errors["."] = "the Job was deleted before any outputs were read";
+  return absl::OkStatus();
 }
 
-absl::Status ReadReportLog(Cluster* cluster, const ObjectRef& job, JobReport* report) {
+absl::Status ReadReportLog(ClusterAccess* cluster, const ObjectRef& job, JobReport* report) {
+  // The node's copy needs only the right to read logs, and serves whatever is wrong with this one.
+  absl::StatusOr<blobs::DecodedLog> stored = absl::NotFoundError("");
+  if (!report->streams_merged) stored = ReadStoredLog(cluster, job, *report);
+  if (stored.ok()) {
+    report->output = std::move(stored->output);
+    report->out = std::move(stored->out);
+    report->err = stored->losses + stored->err;
+    report->log_error = LogErrorOf(stored->losses);
+    return absl::OkStatus();
+  }
   absl::Status read = ReadLastContainerLog(cluster, job.name_space, report);
   if (!absl::IsNotFound(read) && !absl::IsFailedPrecondition(read)) return read;
   report->log_error = absl::StrCat("the log is not available: ", read.message());
+  if (!absl::IsNotFound(stored.status())) {
+    absl::StrAppend(&report->log_error,
+                    "; cannot read its stored copy: ", stored.status().message());
+  }
   return absl::OkStatus();
 }
 
@@ -57,6 +96,10 @@ absl::StatusOr<std::string> ReadLogSoFar(Cluster* cluster, const ObjectRef& job,
   query.container = container;
   query.offset_bytes = offset_bytes;
   auto logs = cluster->Logs(query);
+  if (container.empty() &&
+      (absl::IsNotFound(logs.status()) || absl::IsUnavailable(logs.status()))) {
+    if (auto stored = ReadFinalLog(cluster, job, offset_bytes); stored.ok()) return stored;
+  }
   if (absl::IsFailedPrecondition(logs.status())) return "";  // The container has not started.
   if (!absl::IsNotFound(logs.status())) return logs;
   if (container.empty()) return "";

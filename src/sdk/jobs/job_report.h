@@ -21,7 +21,7 @@ absl::Status ReadReportFiles(ClusterAccess* cluster, const ObjectRef& job, JobRe
 
 // Fills the log, after ReadReportFiles. A log that is gone or incomplete sets `log_error`.
 // kUnavailable: the node that has it cannot be reached.
-absl::Status ReadReportLog(Cluster* cluster, const ObjectRef& job, JobReport* report);
+absl::Status ReadReportLog(ClusterAccess* cluster, const ObjectRef& job, JobReport* report);
 
 // Job::Logs, from a byte offset.
 absl::StatusOr<std::string> ReadLogSoFar(Cluster* cluster, const ObjectRef& job,

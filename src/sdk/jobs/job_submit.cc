@@ -1,9 +1,11 @@
 #include "sdk/jobs/job_submit.h"
 
 #include "absl/strings/str_replace.h"
+#include "api/errors.h"
 #include "base/gate.h"
 #include "base/status.h"
 #include "client/run_protocol.h"
+#include "sdk/jobs/job_inputs.h"
 
 namespace skiff::sdk {
 namespace {
@@ -35,8 +37,8 @@ absl::Status ResumeUpload(ClusterAccess* cluster, const RunPlan& plan, const Obj
   return StoreInputsAndStart(cluster, plan, {ref, meta.uid()});
 }
 
-absl::StatusOr<SubmittedJob> SendRunRequests(ClusterAccess* cluster, const RunOptions& options) {
-  SKIFF_ASSIGN_OR_RETURN(const RunPlan plan, PlanRunOn(cluster, options));
+absl::StatusOr<SubmittedJob> SendRunRequests(ClusterAccess* cluster, const RunOptions& options,
+                                             const RunPlan& plan) {
   const auto stored = cluster->Create(plan.job, options.name_space);
   if (absl::IsAlreadyExists(stored.status())) {
     SKIFF_RETURN_IF_ERROR(
@@ -51,6 +53,16 @@ absl::StatusOr<SubmittedJob> SendRunRequests(ClusterAccess* cluster, const RunOp
   return started;
 }
 
+// Spares the transfer for a Job that cannot be created. An interrupted one may still be completed.
+absl::Status CheckNameIsFree(Objects& objects, const RunOptions& options) {
+  if (options.name.empty()) return absl::OkStatus();
+  const auto job = objects.Get({"jobs.batch", options.name_space, options.name});
+  if (!job.ok() || (*job)->meta().annotations().contains(client::kRunUploadingAnnotation)) {
+    return absl::OkStatus();
+  }
+  return api::AlreadyExists((*job)->resource(), options.name);
+}
+
 }  // namespace
 
 absl::StatusOr<SubmittedJob> IdentifyJob(const std::string& json) {
@@ -61,16 +73,21 @@ absl::StatusOr<SubmittedJob> IdentifyJob(const std::string& json) {
 }
 
 absl::StatusOr<RunPlan> PlanRunOn(ClusterAccess* cluster, const RunOptions& options) {
-  SKIFF_ASSIGN_OR_RETURN(const ClusterTraits traits, cluster->Traits());
-  if (traits.foreign) return PlanRun(options, RunTarget::kKubernetes);
-  return PlanRun(options, traits.simulated ? RunTarget::kSimulated : RunTarget::kSkiff);
+  return JobInputs(cluster, options).Prepare(/*only_checks=*/true);
 }
 
 absl::StatusOr<SubmittedJob> SubmitRun(ClusterAccess* cluster, const RunOptions& options) {
+  JobInputs inputs(cluster, options);
+  SKIFF_ASSIGN_OR_RETURN(RunPlan plan, inputs.Prepare(/*only_checks=*/false));
+  if (inputs.has_uploads()) {
+    SKIFF_RETURN_IF_ERROR(
+        cluster->UseObjects([&](Objects& objects) { return CheckNameIsFree(objects, options); }));
+    SKIFF_ASSIGN_OR_RETURN(plan, inputs.Upload());
+  }
   // An embedded cluster closes only after the Job has been started or deleted.
   return cluster->UseObjects([&](Objects&) {
     const Gate::Reentry until_the_end;
-    return SendRunRequests(cluster, options);
+    return SendRunRequests(cluster, options, plan);
   });
 }
 

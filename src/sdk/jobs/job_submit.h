@@ -18,7 +18,8 @@ struct SubmittedJob {
 // Returns the reference and the UID in the JSON of a stored Job.
 absl::StatusOr<SubmittedJob> IdentifyJob(const std::string& json);
 
-// PlanRun for the kind of cluster that this is.
+// PlanRun for the kind of cluster that this is, to check the options. It reads no stream, and
+// stores nothing.
 absl::StatusOr<RunPlan> PlanRunOn(ClusterAccess* cluster, const RunOptions& options);
 
 // Creates the Job, stores its inputs and starts it. A failure deletes the Job.

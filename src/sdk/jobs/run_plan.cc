@@ -28,33 +28,14 @@ constexpr size_t kMaxRunPathBytes = 1024;
 constexpr size_t kMaxRunOutputs = 100;
 constexpr size_t kMaxInputNameBytes = 1 << 20;  // Of all paths together.
 constexpr size_t kMaxSecretBytes = 1 << 20;
+constexpr size_t kMaxDataInputs = 256;  // Their annotation must fit an object.
 
-template <typename... Parts>
-absl::Status BadRun(const Parts&... parts) {
-  return absl::InvalidArgumentError(absl::StrCat("cannot run a Job: ", parts...));
+size_t InputLimitOf(RunTarget target) {
+  return target == RunTarget::kKubernetes ? kMaxSecretBytes : client::kMaxRunBytes;
 }
 
 bool IsInDirectory(const std::string& path, absl::string_view dir) {
   return absl::StartsWith(path + "/", absl::StrCat(absl::StripSuffix(dir, "/"), "/"));
-}
-
-// Removes "." and repeated slashes. A final slash stays, and the working directory itself is ".".
-absl::StatusOr<std::string> CleanRunPath(absl::string_view what, const std::string& path) {
-  const std::string subject = absl::StrCat(what, " ", api::JsonString(path.substr(0, 200)));
-  if (path.empty() || path.size() > kMaxRunPathBytes || path.find('\0') != std::string::npos) {
-    return BadRun(subject, " must have 1 to 1024 bytes, none of them zero");
-  }
-  std::vector<absl::string_view> names;
-  for (const absl::string_view name : absl::StrSplit(path, '/', absl::SkipEmpty())) {
-    if (name == "..") return BadRun(subject, " must not contain \"..\"");
-    if (name.size() > 255) return BadRun(subject, " has a name of more than 255 bytes");
-    if (name != ".") names.push_back(name);
-  }
-  const bool absolute = path.front() == '/';
-  if (names.empty() && absolute) return BadRun(subject, " is the root directory");
-  if (names.empty()) return ".";
-  return absl::StrCat(absolute ? "/" : "", absl::StrJoin(names, "/"),
-                      path.back() == '/' ? "/" : "");
 }
 
 absl::Status CheckRunNumbers(const RunOptions& options) {
@@ -85,7 +66,7 @@ absl::Status CheckRunTarget(const RunOptions& options, RunTarget target) {
   }
   if (target != RunTarget::kKubernetes) return absl::OkStatus();
   for (const auto& [name, wanted] :
-       {std::pair("stdin", options.stdin_data.has_value()),
+       {std::pair("stdin", options.stdin_data || options.stdin_input),
         std::pair("outputs", !options.outputs.empty()), std::pair("network", !options.network),
         std::pair("pids", options.pids > 0), std::pair("strict", options.strict),
         std::pair("queue", !options.queue.empty())}) {
@@ -115,7 +96,8 @@ absl::Status SetRunVolumeSource(absl::string_view text, corev1::VolumeSource* so
 
 class RunPlanner {
  public:
-  RunPlanner(const RunOptions& options, RunTarget target) : options_(options), target_(target) {}
+  RunPlanner(const RunOptions& options, RunTarget target, const PlannedInputs& inputs)
+      : options_(options), target_(target), inputs_(inputs) {}
 
   absl::StatusOr<RunPlan> Plan() {
     SKIFF_RETURN_IF_ERROR(CheckRunNumbers(options_));
@@ -136,6 +118,11 @@ class RunPlanner {
   }
 
  private:
+  struct TakenPath {
+    std::string given;
+    bool may_be_directory;
+  };
+
   corev1::PodTemplateSpec& Template() { return *job_.mutable_spec()->mutable_template_(); }
   corev1::PodSpec& Pod() { return *Template().mutable_spec(); }
   corev1::Container& Main() { return *Pod().mutable_containers(0); }
@@ -225,7 +212,7 @@ class RunPlanner {
   }
 
   std::string Absolute(const std::string& path) {
-    if (path.front() == '/') return path;
+    if (path.starts_with('/')) return path;
     return absl::StrCat(absl::StripSuffix(Main().working_dir(), "/"), "/", path);
   }
 
@@ -263,48 +250,85 @@ class RunPlanner {
   }
 
   absl::Status CheckInputSize() const {
-    size_t bytes = options_.stdin_data ? options_.stdin_data->size() : 0;
+    size_t bytes = inputs_.stdin_data ? inputs_.stdin_data->size() : 0;
     size_t name_bytes = 0;
-    for (const auto& [path, content] : options_.files) {
+    for (const auto& [path, content] : inputs_.files) {
       bytes += content.size();
       name_bytes += path.size();
     }
-    const size_t limit = target_ == RunTarget::kKubernetes ? kMaxSecretBytes : client::kMaxRunBytes;
-    if (bytes > limit) {
-      return BadRun("its input files and stdin exceed the limit of ", limit >> 20, " MiB",
-                    target_ == RunTarget::kKubernetes ? " for a cluster that is not Skiff" : "",
-                    "; put large data on a volume");
-    }
-    if (options_.files.size() > client::kMaxRunFiles || name_bytes > kMaxInputNameBytes) {
+    for (const std::string& path : inputs_.packed_paths) name_bytes += path.size();
+    if (bytes > InputLimitOf(target_)) return InputsTooLarge(target_);
+    if (inputs_.files.size() + inputs_.packed_paths.size() > client::kMaxRunFiles ||
+        name_bytes > kMaxInputNameBytes) {
       return BadRun("it has more than ", client::kMaxRunFiles, " input files, or 1 MiB of names");
+    }
+    if (inputs_.data.size() > kMaxDataInputs + (inputs_.packed_paths.empty() ? 0 : 1)) {
+      return BadRun("it has more than ", kMaxDataInputs, " large files, directories, streams, ",
+                    "uploads and Jobs' outputs as inputs; name their directory");
     }
     return absl::OkStatus();
   }
 
+  // Returns the clean path of an input, and records it.
+  absl::StatusOr<std::string> PlaceInput(const std::string& given, bool may_be_directory) {
+    SKIFF_ASSIGN_OR_RETURN(std::string path, PlaceFile("the input", given));
+    if (!may_be_directory && (path == "." || path.back() == '/')) {
+      return BadRun("the input ", api::JsonString(given), " names a directory, not a file");
+    }
+    if (path.back() == '/') path.pop_back();
+    const std::string key = Absolute(path == "." ? "" : path + "/");
+    if (!taken_.emplace(key, TakenPath{given, may_be_directory}).second) {
+      return BadRun("the input ", api::JsonString(given), " is given twice");
+    }
+    return path;
+  }
+
+  absl::Status CheckNoFileHasChildren() const {
+    for (auto it = taken_.begin(); it != taken_.end() && std::next(it) != taken_.end(); ++it) {
+      if (it->second.may_be_directory || !absl::StartsWith(std::next(it)->first, it->first))
+        continue;
+      return BadRun("the input ", api::JsonString(it->second.given),
+                    " is both a file and a directory");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddDataInputs() {
+    std::multimap<std::string, client::DataInput> by_path;  // A directory precedes what is in it.
+    for (client::DataInput input : inputs_.data) {
+      if (!input.path.empty()) {
+        SKIFF_ASSIGN_OR_RETURN(
+            input.path, PlaceInput(input.path, input.kind == client::DataInput::Kind::kMember));
+      }
+      awaits_jobs_ = awaits_jobs_ || !input.job.empty();
+      by_path.emplace(Absolute(input.path == "." ? "" : input.path), input);
+    }
+    for (const std::string& given : inputs_.packed_paths) {
+      SKIFF_RETURN_IF_ERROR(PlaceInput(given, /*may_be_directory=*/false).status());
+    }
+    if (by_path.empty() && !inputs_.stores_results) return absl::OkStatus();
+    std::vector<client::DataInput> sorted;
+    sorted.reserve(by_path.size());
+    for (const auto& [path, input] : by_path) sorted.push_back(input);
+    AnnotatePod(client::kRunDataAnnotation, client::EncodeDataInputs(sorted));
+    return absl::OkStatus();
+  }
+
   absl::Status AddInputs() {
-    if (options_.files.empty() && !options_.stdin_data) return absl::OkStatus();
     SKIFF_RETURN_IF_ERROR(CheckInputSize());
+    SKIFF_RETURN_IF_ERROR(AddDataInputs());
     std::vector<client::BundleEntry> entries;
-    std::map<std::string, const std::string*> taken;  // Absolute paths with a final slash.
-    for (const auto& [given, content] : options_.files) {
-      SKIFF_ASSIGN_OR_RETURN(const std::string path, PlaceFile("the input", given));
-      if (path == "." || path.back() == '/') {
-        return BadRun("the input ", api::JsonString(given), " names a directory, not a file");
-      }
-      if (!taken.emplace(Absolute(path) + "/", &given).second) {
-        return BadRun("the input ", api::JsonString(given), " is given twice");
-      }
-      entries.push_back({path, content, ""});
+    for (const auto& [given, content] : inputs_.files) {
+      SKIFF_ASSIGN_OR_RETURN(const std::string path, PlaceInput(given, /*may_be_directory=*/false));
+      entries.push_back({path, std::string(content), ""});
     }
-    for (auto it = taken.begin(); it != taken.end() && std::next(it) != taken.end(); ++it) {
-      if (!absl::StartsWith(std::next(it)->first, it->first)) continue;
-      return BadRun("the input ", api::JsonString(*it->second), " is both a file and a directory");
-    }
+    SKIFF_RETURN_IF_ERROR(CheckNoFileHasChildren());
+    if (entries.empty() && !inputs_.stdin_data) return absl::OkStatus();
     if (target_ == RunTarget::kKubernetes) {
       MountInputs(entries);
       return absl::OkStatus();
     }
-    if (options_.stdin_data) entries.push_back({"", *options_.stdin_data, ""});
+    if (inputs_.stdin_data) entries.push_back({"", std::string(*inputs_.stdin_data), ""});
     for (std::string& part : client::EncodeBundle(entries)) {
       const int number = static_cast<int>(plan_.secrets.size());
       AddSecret(client::RunInputName(kJobUidPlaceholder, number),
@@ -356,13 +380,17 @@ class RunPlanner {
 
   // A Job joins its queue only with all of its inputs, so an upload holds no place there.
   void SetStart() {
-    const bool queued = !options_.queue.empty();
+    const bool queued = !options_.queue.empty() && !awaits_jobs_;
+    if (awaits_jobs_) {
+      (*job_.mutable_metadata()->mutable_labels())[client::kAwaitsJobsLabel] = "true";
+      if (!options_.queue.empty()) AnnotateJob(client::kNextQueueAnnotation, options_.queue);
+    }
     if (options_.priority != 0) {
       AnnotateJob(client::kQueuePriorityAnnotation, absl::StrCat(options_.priority));
     }
     if (!options_.queue_user.empty())
       AnnotateJob(client::kQueueUserAnnotation, options_.queue_user);
-    if (queued || !plan_.secrets.empty()) job_.mutable_spec()->set_suspend(true);
+    if (queued || awaits_jobs_ || !plan_.secrets.empty()) job_.mutable_spec()->set_suspend(true);
     if (plan_.secrets.empty()) {
       if (queued)
         (*job_.mutable_metadata()->mutable_labels())[client::kQueueLabel] = options_.queue;
@@ -372,21 +400,61 @@ class RunPlanner {
     AnnotateJob(client::kRunUploadingAnnotation, plan_.upload_id);
     plan_.start_patch = absl::StrCat(
         R"({"metadata":{"annotations":{")", client::kRunUploadingAnnotation, R"(":null})",
-        queued ? absl::StrCat(R"(,"labels":{")", client::kQueueLabel,
-                              "\":", api::JsonString(options_.queue), "}}}")
-               : R"(},"spec":{"suspend":false}})");
+        queued         ? absl::StrCat(R"(,"labels":{")", client::kQueueLabel,
+                                      "\":", api::JsonString(options_.queue), "}}}")
+        : awaits_jobs_ ? "}}"
+                       : R"(},"spec":{"suspend":false}})");
   }
 
   const RunOptions& options_;
   const RunTarget target_;
+  const PlannedInputs& inputs_;
+  std::map<std::string, TakenPath> taken_;  // By absolute path, with a final slash.
+  bool awaits_jobs_ = false;
   batchv1::Job job_;
   RunPlan plan_;
 };
 
 }  // namespace
 
+absl::StatusOr<std::string> CleanRunPath(absl::string_view what, const std::string& path) {
+  const std::string subject = absl::StrCat(what, " ", api::JsonString(path.substr(0, 200)));
+  if (path.empty() || path.size() > kMaxRunPathBytes || path.find('\0') != std::string::npos) {
+    return BadRun(subject, " must have 1 to 1024 bytes, none of them zero");
+  }
+  std::vector<absl::string_view> names;
+  for (const absl::string_view name : absl::StrSplit(path, '/', absl::SkipEmpty())) {
+    if (name == "..") return BadRun(subject, " must not contain \"..\"");
+    if (name.size() > 255) return BadRun(subject, " has a name of more than 255 bytes");
+    if (name != ".") names.push_back(name);
+  }
+  const bool absolute = path.front() == '/';
+  if (names.empty() && absolute) return BadRun(subject, " is the root directory");
+  if (names.empty()) return ".";
+  return absl::StrCat(absolute ? "/" : "", absl::StrJoin(names, "/"),
+                      path.back() == '/' ? "/" : "");
+}
+
+absl::Status InputsTooLarge(RunTarget target, absl::string_view why) {
+  if (target == RunTarget::kKubernetes) {
+    return BadRun("its input files and stdin exceed the limit of ", InputLimitOf(target) >> 20,
+                  " MiB for a cluster that is not Skiff; put large data on a volume");
+  }
+  return BadRun("its input files and stdin exceed the limit of ", InputLimitOf(target) >> 20,
+                " MiB",
+                why.empty() ? "; put large data on a volume"
+                            : absl::StrCat(" or ", client::kMaxRunFiles, " files, because ", why));
+}
+
+absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, RunTarget target,
+                                const PlannedInputs& inputs) {
+  return RunPlanner(options, target, inputs).Plan();
+}
+
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, RunTarget target) {
-  return RunPlanner(options, target).Plan();
+  return PlanRun(
+      options, target,
+      {.files = {options.files.begin(), options.files.end()}, .stdin_data = options.stdin_data});
 }
 
 }  // namespace skiff::sdk

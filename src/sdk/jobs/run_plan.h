@@ -8,10 +8,14 @@
 // Threads: any.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "client/run_data.h"
 #include "skiff/cluster.h"
 
 namespace skiff::sdk {
@@ -34,8 +38,33 @@ struct RunPlan {
   std::string upload_id;    // The value of kRunUploadingAnnotation, if there are Secrets.
 };
 
+// The inputs of a Job, by how they travel (job_inputs.h). Paths are as the caller gave them.
+struct PlannedInputs {
+  std::map<std::string, absl::string_view> files;  // In Secrets, as `stdin_data` is.
+  std::optional<absl::string_view> stdin_data;
+  std::vector<client::DataInput> data;
+  std::vector<std::string> packed_paths;  // The files in a blob of the kind kFiles.
+  bool stores_results = false;            // As client::kRunDataAnnotation asks for.
+};
+
 // kInvalidArgument: an option is wrong, or the inputs are too large. kUnimplemented: the target
 // cannot provide an option.
+absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, RunTarget target,
+                                const PlannedInputs& inputs);
+// The same with `files` and `stdin_data` in Secrets, as every release understands.
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, RunTarget target);
+
+// Removes "." and repeated slashes. A final slash stays, and the working directory itself is ".".
+absl::StatusOr<std::string> CleanRunPath(absl::string_view what, const std::string& path);
+
+inline constexpr char kBadRunPrefix[] = "cannot run a Job: ";
+
+template <typename... Parts>
+absl::Status BadRun(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat(kBadRunPrefix, parts...));
+}
+
+// The error for inputs that do not fit the Secrets. `why` they must is optional.
+absl::Status InputsTooLarge(RunTarget target, absl::string_view why = "");
 
 }  // namespace skiff::sdk

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "blobs/remote_blob_store.h"
 #include "sdk/objects/publish_metric.h"
 #include "sdk/pods/workload_pods.h"
 #include "sdk/sandboxes/cluster_link.h"
@@ -30,6 +31,7 @@ absl::Status RemoteCluster::Identify(RemoteSession& session) {
   SKIFF_RETURN_IF_ERROR(version.status());
   for (const api::JsonValue& feature : version->Member("skiffFeatures").items()) {
     if (feature.text() == "run") target_ = RunTarget::kSkiff;
+    if (feature.text() == "blobs") knows_blobs_ = true;
   }
   return absl::OkStatus();
 }
@@ -65,7 +67,28 @@ absl::Status RemoteCluster::Close(bool /*stop_pods*/) {
 absl::Status RemoteCluster::WithParts(absl::FunctionRef<absl::Status(const OpenParts&)> call) {
   return Enter([&](RemoteSession& session) {
     return call({assumed_, session.objects, &session.client, &session.nodes, &session.loop,
-                 session.streams, target_, /*connected=*/true});
+                 session.streams, target_, /*connected=*/true, knows_blobs_});
+  });
+}
+
+absl::StatusOr<std::shared_ptr<blobs::BlobStore>> RemoteCluster::Blobs() {
+  return Enter([&](RemoteSession& session) -> absl::StatusOr<std::shared_ptr<blobs::BlobStore>> {
+    if (!knows_blobs_) {
+      return absl::UnimplementedError("the cluster stores no blobs: it is not a current Skiff");
+    }
+    const auto send =
+        [gate = session.gate, connection = session.connection.get()](
+            const blobs::BlobRequest& request) -> absl::StatusOr<http::ClientResponse> {
+      const Gate::Pass pass(gate.get());
+      if (!pass.entered()) return absl::CancelledError(ConnectionClosedError().message());
+      SKIFF_ASSIGN_OR_RETURN(const std::string name_space, PathSegment(request.name_space));
+      return connection->Send(
+          {.method = request.method,
+           .path = absl::StrCat("/api/v1/namespaces", name_space, "/secrets", request.query),
+           .content_type = "application/octet-stream",
+           .borrowed_body = request.body});
+    };
+    return blobs::ConnectBlobStore(send, /*patience=*/absl::Seconds(30));
   });
 }
 
@@ -177,6 +200,7 @@ absl::StatusOr<std::unique_ptr<Sandbox>> RemoteCluster::CreateSandbox(
     const SandboxOptions& options) {
   return Enter([&](RemoteSession& session) -> absl::StatusOr<std::unique_ptr<Sandbox>> {
     SKIFF_ASSIGN_OR_RETURN(const api::JsonValue version, session.connection->GetJson("/version"));
+    if (!options.files.empty()) SKIFF_RETURN_IF_ERROR(Blobs().status());
     return StartSandbox(this, session.objects, options, version.TextOf("gitCommit") != "skiff");
   });
 }

@@ -57,6 +57,7 @@ class RemoteCluster final : public ObjectCalls<RemoteCluster, WithoutEmbeddedCal
                                              const std::string& queue,
                                              const std::string& job) override;
   absl::Status CheckHasQueues(const std::string& name_space) override;
+  absl::StatusOr<std::shared_ptr<blobs::BlobStore>> Blobs() override;
 
  private:
   friend ObjectCalls;
@@ -94,6 +95,7 @@ class RemoteCluster final : public ObjectCalls<RemoteCluster, WithoutEmbeddedCal
   const ApiConnectionOptions options_;
   const ClusterOptions assumed_;  // A real clock and real pods.
   RunTarget target_ = RunTarget::kKubernetes;
+  bool knows_blobs_ = false;
   // No lock guards these, because a forked child could find it held.
   std::atomic<RemoteSession*> session_ = nullptr;
   std::atomic<bool> closed_ = false;

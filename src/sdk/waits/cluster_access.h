@@ -10,6 +10,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_replace.h"
+#include "blobs/blob_store.h"
 #include "sdk/objects/objects.h"
 #include "skiff/cluster.h"
 
@@ -19,6 +20,7 @@ struct ClusterTraits {
   bool foreign = false;    // The cluster does not know the annotations of `run`.
   bool simulated = false;  // Pods without a runtime class are known to be simulated.
   bool virtual_clock = false;
+  bool knows_blobs = false;  // The servers know client/run_data.h.
 };
 
 class ClusterAccess : public Cluster {
@@ -51,6 +53,10 @@ class ClusterAccess : public Cluster {
   virtual absl::Status CheckHasQueues(const std::string& /*name_space*/) {
     return absl::OkStatus();
   }
+
+  // Has the rights of this handle's user, and may outlive the cluster. kUnimplemented: the cluster
+  // stores no blobs, and why.
+  virtual absl::StatusOr<std::shared_ptr<blobs::BlobStore>> Blobs() = 0;
 
   // Returns the Status or StatusOr of `call(Objects&)`, which has the rights of this handle's user.
   // Close waits for the call, so it must not wait for the cluster to change.

@@ -1,16 +1,33 @@
 #include "server/components/api_component.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/thread.h"
 #include "client/remote/worker_protocol.h"
 #include "http/bind.h"
+#include "server/blobs/blob_routes.h"
 #include "server/control_plane/server_leases.h"
 #include "server/credentials/join_token_records.h"
 #include "server/serving/sign_in.h"
 #include "server/workers/node_enrollment.h"
 
 namespace skiff::server {
+namespace {
+
+class RouteList final : public apiserver::http::ExtraRoutes {
+ public:
+  explicit RouteList(std::vector<ExtraRoutes*> routes) : routes_(std::move(routes)) {}
+
+  bool Serve(const apiserver::http::RoutedRequest& request) override {
+    return absl::c_any_of(routes_, [&request](ExtraRoutes* each) { return each->Serve(request); });
+  }
+
+ private:
+  const std::vector<ExtraRoutes*> routes_;
+};
+
+}  // namespace
 
 absl::Status ApiComponent::Start() {
   const ClusterOptions& options = base_.context.options;
@@ -126,7 +143,9 @@ void ApiComponent::MakeThreads(const std::optional<TlsContext>& tls,
   threads_ = std::make_unique<ApiThreads>(tls, access_, std::move(front_proxy), nodes_.all(),
                                           &base_.context.metrics);
   image_routes_ = std::make_unique<images::ImageRoutes>(images_.service(), plane_.host_client());
-  threads_->SetExtraRoutes(image_routes_.get());
+  extra_routes_ = std::make_unique<RouteList>(
+      std::vector<apiserver::http::ExtraRoutes*>{image_routes_.get(), blobs_.routes()});
+  threads_->SetExtraRoutes(extra_routes_.get());
   threads_->SetTestHooks(additions_().test_hooks);
 }
 
@@ -134,11 +153,10 @@ void ApiComponent::MakeThreads(const std::optional<TlsContext>& tls,
 void ApiComponent::AcceptWorkers(const ListenAddress& where, const std::string& bound) {
   const ClusterOptions& options = base_.context.options;
   const CredentialsComponent& credentials = base_.credentials;
-  WorkerRoutesOptions routes{credentials.authority(),
-                             {{client::kNetworkSetting, base_.settings.network().Encode()}},
-                             plane_.single(),
-                             nodes_.local()->images(),
-                             nodes_.origin()};
+  WorkerRoutesOptions routes{
+      credentials.authority(), {{client::kNetworkSetting, base_.settings.network().Encode()}},
+      plane_.single(),         nodes_.local()->images(),
+      nodes_.origin(),         blobs_.routes()};
   if (options.ipv6_routed) routes.settings[client::kIpv6RoutedSetting] = "true";
   worker_routes_ = std::make_unique<WorkerRoutes>(std::move(routes));
   threads_->SetWorkerRoutes(worker_routes_.get());

@@ -29,10 +29,12 @@ struct ApiAdditions {
 class ApiComponent final : public Component {
  public:
   // Start calls `additions`.
-  ApiComponent(Foundation base, const ControlPlaneComponent& plane, const NodesComponent& nodes,
-               const ImagesComponent& images, std::function<ApiAdditions()> additions)
+  ApiComponent(Foundation base, const ControlPlaneComponent& plane, const BlobsComponent& blobs,
+               const NodesComponent& nodes, const ImagesComponent& images,
+               std::function<ApiAdditions()> additions)
       : base_(base),
         plane_(plane),
+        blobs_(blobs),
         nodes_(nodes),
         images_(images),
         additions_(std::move(additions)) {}
@@ -65,6 +67,7 @@ class ApiComponent final : public Component {
 
   const Foundation base_;
   const ControlPlaneComponent& plane_;
+  const BlobsComponent& blobs_;
   const NodesComponent& nodes_;
   const ImagesComponent& images_;
   const std::function<ApiAdditions()> additions_;
@@ -74,6 +77,7 @@ class ApiComponent final : public Component {
   std::unique_ptr<ClientCaRotation> rotation_;  // Null unless the client CA can be rotated.
   std::unique_ptr<WorkerRoutes> worker_routes_;
   std::unique_ptr<images::ImageRoutes> image_routes_;
+  std::unique_ptr<apiserver::http::ExtraRoutes> extra_routes_;
   std::unique_ptr<ApiThreads> threads_;
   Mutex late_start_;
   http::Cancellation closing_;

@@ -51,6 +51,7 @@ worker::LocalNodesOptions NodesComponent::Options() {
   nodes.home = base_.files.home().path();
   nodes.api_in_pods = base_.credentials.api_in_pods();
   nodes.limitation_log = &limitations_;
+  nodes.blob_cache = blobs_.cache();
   nodes.network = base_.settings.network();
   nodes.reached_at = ReachedAt();
   if (base_.loops.virtual_time() != nullptr) {

@@ -9,6 +9,7 @@
 
 #include "images/image_service.h"
 #include "node/status/limitation_log.h"
+#include "server/components/blobs_component.h"
 #include "server/components/objects_component.h"
 #include "server/serving/kubelet_ports.h"
 #include "server/workers/cluster_nodes.h"
@@ -23,8 +24,9 @@ class NodesComponent final : public Component {
   using PodRules = std::shared_ptr<const node::PodRules>;
 
   // Start reads `pod_rules`, which outlives this object.
-  NodesComponent(Foundation base, const ControlPlaneComponent& plane, const PodRules& pod_rules)
-      : base_(base), plane_(plane), pod_rules_(pod_rules) {}
+  NodesComponent(Foundation base, const ControlPlaneComponent& plane, const BlobsComponent& blobs,
+                 const PodRules& pod_rules)
+      : base_(base), plane_(plane), blobs_(blobs), pod_rules_(pod_rules) {}
 
   absl::Status Start() override;
   void Interrupt(const absl::Status& why) override;
@@ -53,6 +55,7 @@ class NodesComponent final : public Component {
 
   const Foundation base_;
   const ControlPlaneComponent& plane_;
+  const BlobsComponent& blobs_;
   const PodRules& pod_rules_;
   node::LimitationLog limitations_;
   std::unique_ptr<worker::LocalNodes> local_;

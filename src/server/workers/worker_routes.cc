@@ -12,6 +12,7 @@
 #include "client/remote/join_token.h"
 #include "client/remote/worker_protocol.h"
 #include "http/client.h"
+#include "server/blobs/blob_routes.h"
 #include "server/control_plane/server_leases.h"
 #include "server/credentials/join_token_records.h"
 #include "server/workers/cluster_nodes.h"
@@ -47,9 +48,12 @@ void WorkerRoutes::Handle(const ExchangePtr& exchange, Executor* loop) {
   if (request.method == "GET" && request.path == client::kCaRoute) {
     return http::SendText(*exchange, 200, options_.api_authority.certificate_pem);
   }
+  const TlsSession* tls = exchange->tls();
+  const bool is_member = tls != nullptr && tls->peer_common_name() == client::kMemberKubeletName;
+  if (is_member && request.path == blobs::kBlobRoute) {
+    return options_.blobs->ServeInternal(blobs::BlobCaller::kMember, exchange, loop);
+  }
   if (request.method == "GET" && request.path == client::kImageRoute) {
-    const TlsSession* tls = exchange->tls();
-    const bool is_member = tls != nullptr && tls->peer_common_name() == client::kMemberKubeletName;
     const absl::Status known = is_member ? absl::OkStatus() : AuthenticateNode(*exchange).status();
     if (!known.ok()) return apiserver::http::SendError(*exchange, known);
     if (!is_member && request.Flag("list")) {
@@ -72,6 +76,12 @@ absl::Status WorkerRoutes::Route(const ExchangePtr& exchange, Executor* loop) {
   if (method == "DELETE" && path == client::kNodeRoute) return Withdraw(exchange, loop, node.name);
   if (method == "DELETE" && path == client::kAddressRoute)
     return Release(exchange, loop, node.name);
+  if (path == blobs::kBlobRoute) {
+    SKIFF_RETURN_IF_ERROR(AuthorizeNodeBlobRequest(*options_.plane->server().snapshot(), node.name,
+                                                   exchange->request()));
+    options_.blobs->ServeInternal(blobs::BlobCaller::kNode, exchange, loop);
+    return absl::OkStatus();
+  }
   if (method == "GET" && path == client::kServersRoute) {
     ListServers(exchange, loop);
     return absl::OkStatus();

@@ -18,12 +18,15 @@
 
 namespace skiff::server {
 
+class BlobRoutes;
+
 struct WorkerRoutesOptions {
   TlsIdentity api_authority;
   std::map<std::string, std::string> settings;  // Enrollment::settings.
   ControlPlane* plane = nullptr;
   const runtime::ImageStore* images = nullptr;
   std::string origin;  // ServerList::origin.
+  BlobRoutes* blobs = nullptr;
 };
 
 class WorkerRoutes {

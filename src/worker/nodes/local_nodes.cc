@@ -181,6 +181,7 @@ node::NodeOptions LocalNodes::Describe(int index) const {
   node.eviction_thresholds = eviction_thresholds_;
   node.strict = options_.strict;
   node.limitation_log = options_.limitation_log;
+  node.blob_cache = options_.blob_cache;
   if (!IsReal(options_.runtime)) {
     node.pod_cidr = SimulatedSubnet(options_, index);
     SetSimulatedHostIps(options_.network, &node);

@@ -64,6 +64,7 @@ struct LocalNodesOptions {
   int64_t pod_max_pids = 0;
   std::shared_ptr<const node::PodRules> pod_rules;  // Optional.
   node::LimitationLog* limitation_log = nullptr;    // Optional; outlives the nodes.
+  blobs::NodeCache* blob_cache = nullptr;           // Likewise.
   std::map<std::string, std::string> process_env;
   bool api_in_pods = false;  // Whether real pods are to find the API at its service's address.
   api::ClusterNetwork network;

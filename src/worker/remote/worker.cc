@@ -16,6 +16,8 @@
 #include "base/paths.h"
 #include "base/public_key.h"
 #include "base/status.h"
+#include "blobs/node_cache.h"
+#include "blobs/remote_blob_store.h"
 #include "client/remote/join_token.h"
 #include "client/remote/worker_protocol.h"
 #include "datadir/data_dir_mount.h"
@@ -123,10 +125,12 @@ class JoinedWorker final : public ProcessBound, public Worker {
     absl::Status result;
     if (follower_ != nullptr) follower_->Stop();
     if (nodes_ != nullptr && stop_pods) nodes_->StopPodsOnce();
+    closing_.Cancel();
     if (link_ != nullptr) link_->Close();
     if (nodes_ != nullptr) result = nodes_->Stop(stop_pods);
     if (link_ != nullptr) link_->Stop();
     nodes_.reset();
+    blob_cache_.reset();
     link_.reset();
     loops_.reset();
     directory_.reset();
@@ -221,11 +225,13 @@ class JoinedWorker final : public ProcessBound, public Worker {
     node.eviction_hard = options_.eviction_hard;
     node.strict = options_.strict;
     node.limitation_log = &limitations_;
+    node.blob_cache = OpenBlobCache();
     node.cluster_images = [this](const ImageReference& image, runtime::ImageStore* store,
                                  http::Cancellation* cancellation) {
       return FetchImageFromServers(link_->image_servers(), image, store, cancellation);
     };
     node.on_failure = [this] {
+      closing_.Cancel();
       if (!directory_->identity()) may_have_node_ = !link_->Withdraw().ok();
       link_->Stop();
     };
@@ -258,6 +264,19 @@ class JoinedWorker final : public ProcessBound, public Worker {
     }
   }
 
+  blobs::NodeCache* OpenBlobCache() {
+    const auto servers = [this]() -> absl::StatusOr<blobs::BlobServers> {
+      ImageServers known = link_->image_servers();
+      return blobs::BlobServers{std::move(known.addresses), std::move(known.tls)};
+    };
+    blob_cache_ = std::make_unique<blobs::NodeCache>(blobs::NodeCacheOptions{
+        .dir = directory_->data_dir() + blobs::kNodeCacheDir,
+        .store = blobs::ConnectBlobStore(blobs::TransportToServers(servers, &closing_),
+                                         /*patience=*/absl::Seconds(30)),
+        .logger = Logger(sink_, "blobs")});
+    return blob_cache_.get();
+  }
+
   const WorkerOptions options_;
   const std::shared_ptr<LogSink> sink_;
   const SystemClock clock_;
@@ -272,6 +291,8 @@ class JoinedWorker final : public ProcessBound, public Worker {
   std::unique_ptr<WorkerDirectory> directory_;
   std::unique_ptr<ThreadLoops> loops_;
   std::unique_ptr<ServerLink> link_;
+  http::Cancellation closing_;  // Ends the transfers of blobs.
+  std::unique_ptr<blobs::NodeCache> blob_cache_;
   std::unique_ptr<LocalNodes> nodes_;
   std::unique_ptr<AddressFollower> follower_;  // Set once Start has succeeded; outlives Close.
 };
