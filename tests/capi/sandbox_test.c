@@ -61,6 +61,27 @@ static void check_commands(skiff_sandbox* box) {
   skiff_command_free(&command);
 }
 
+static skiff_error* read_from_reader(void* reader, char* buffer, size_t size, size_t* count) {
+  skiff_error* error = NULL;
+  skiff_reader_read(reader, buffer, size, count, &error);
+  return error;
+}
+
+static void check_streams(skiff_sandbox* box) {
+  skiff_reader* reader = NULL;
+  char* text = NULL;
+  size_t size = 0;
+  FAILS(SKIFF_NOT_FOUND, "/no", skiff_sandbox_open_file(box, "/no", NULL, &reader, &error));
+  FAILS(SKIFF_INVALID, "read", skiff_sandbox_write_stream(box, "/a", NULL, NULL, NULL, &error));
+  OK(skiff_sandbox_open_file(box, "/back/file", NULL, &reader, &error));
+  CHECK(skiff_reader_size(reader) == 3);
+  OK(skiff_sandbox_write_stream(box, "/streamed", read_from_reader, reader, NULL, &error));
+  skiff_reader_free(&reader);
+  OK(skiff_sandbox_read_file(box, "/streamed", NULL, &text, &size, &error));
+  CHECK(size == 3 && memcmp(text, "a\0b", 4) == 0);
+  skiff_string_free(text);
+}
+
 static void check_files(skiff_sandbox* box) {
   char* text = NULL;
   size_t size = 0;
@@ -79,6 +100,7 @@ static void check_files(skiff_sandbox* box) {
   expect_text(text, "{\"name\":\"file\",\"mode\":33152,\"size\":3,");
   FAILS(SKIFF_INVALID, "directory", skiff_sandbox_read_file(box, "/", NULL, &text, &size, &error));
   FAILS(SKIFF_UNAVAILABLE, "refused", skiff_sandbox_connect(box, 80, &fd, &error));
+  check_streams(box);
 }
 
 TEST(a_sandbox_runs_commands_and_keeps_files) {
