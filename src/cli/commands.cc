@@ -9,6 +9,7 @@
 #include "api/codec.h"
 #include "api/json_value.h"
 #include "base/status.h"
+#include "cli/file_commands.h"
 #include "cli/pod_choice.h"
 #include "cli/targets.h"
 #include "skiff/cluster.h"
@@ -61,7 +62,10 @@ std::string DefaultContainer(const JsonValue& pod) {
 absl::Status Logs(const Common& common, const LogsOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(const absl::Duration since, ParseDurationFlag("--since", options.since));
   SKIFF_ASSIGN_OR_RETURN(Session session, Session::Open(common));
-  SKIFF_ASSIGN_OR_RETURN(const JsonValue pod, PodOf(session, options.what));
+  const absl::StatusOr<JsonValue> found = PodOf(session, options.what);
+  if (absl::IsNotFound(found.status())) return PrintStoredLog(common, options, found.status());
+  SKIFF_RETURN_IF_ERROR(found.status());
+  const JsonValue& pod = *found;
   std::string path = absl::StrCat(
       "/api/v1/namespaces/", Escape(session.name_space()), "/pods/",
       Escape(MemberOf(pod, "metadata").TextOf("name")),

@@ -14,6 +14,7 @@
 #include "cli/dashboard.h"
 #include "cli/describe.h"
 #include "cli/envtest.h"
+#include "cli/file_commands.h"
 #include "cli/images.h"
 #include "cli/node.h"
 #include "cli/option_flags.h"
@@ -481,7 +482,8 @@ int Parse(CLI::App& app, Arguments& args, std::vector<std::string> words) {
   }
   // CLI11 would split a word in brackets, such as the shell command "[ -f a ]", at its commas.
   if (const auto dashes = std::find(words.begin(), words.end(), "--");
-      (path == "skiff run" || path == "skiff exec" || path == "skiff test run") &&
+      (path == "skiff run" || path == "skiff exec" || path == "skiff test run" ||
+       path == "skiff job run") &&
       dashes != words.end()) {
     args.after_dashes.assign(dashes + 1, words.end());
     words.erase(dashes, words.end());
@@ -529,7 +531,11 @@ int main(int argc, char** argv) {
   const auto add_client = [&args](CLI::App& parent, const char* name, const char* help) {
     return AddClient(parent, args, name, help);
   };
-  skiff::cli::AddTestCommands(app, {add_client, &args.common, &args.after_dashes, &args.result});
+  const skiff::cli::TestCommandContext context{add_client, &args.common, &args.after_dashes,
+                                               &args.result};
+  skiff::cli::AddJobCommands(app, context);
+  skiff::cli::AddUploadCommands(app, context);
+  skiff::cli::AddTestCommands(app, context);
   skiff::cli::AddReference(app);
   ShowDefaults(&app);
   return Parse(app, args, {argv + 1, argv + argc});
