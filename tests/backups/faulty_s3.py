@@ -44,6 +44,7 @@ class FaultyS3(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects, self.uploads, self.faults, self.operations = {}, {}, {}, []
         self.modified = {}
+        self.begun = None  # When each upload began, by key. None forbids the listing of uploads.
         self.page_size, self.clock_offset, self.session_token = 1000, 0, None
 
     def respond(self, method, key, query, headers, body):
@@ -101,8 +102,21 @@ class FaultyS3(http.server.ThreadingHTTPServer):
         (self.uploads if "uploadId" in query else self.objects).pop(key, None)
         return 204, "", {}
 
-    def list_uploads(self, **_):
-        return error(403, "AccessDenied")
+    def list_uploads(self, query, **_):
+        """Each page has one upload."""
+        if self.begun is None:
+            return error(403, "AccessDenied")
+        keys = sorted(key for key in self.uploads.copy()
+                      if key.startswith(query["prefix"]) and key > query.get("key-marker", ""))
+        xml = "".join(f"<Upload><Key>{key}</Key><UploadId>1</UploadId><Initiated>"
+                      f"{self.timestamp(self.begun.get(key, time.time()))}</Initiated></Upload>"
+                      for key in keys[:1])
+        if len(keys) > 1:
+            xml += f"<IsTruncated>true</IsTruncated><NextKeyMarker>{keys[0]}</NextKeyMarker>"
+        return 200, f"<ListMultipartUploadsResult>{xml}</ListMultipartUploadsResult>", {}
+
+    def timestamp(self, seconds):
+        return time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(seconds + self.clock_offset))
 
     def list(self, query, **_):
         prefix, token = query["prefix"], query.get("continuation-token", TOKEN + "0")
@@ -118,8 +132,7 @@ class FaultyS3(http.server.ThreadingHTTPServer):
             outer, inner = ("CommonPrefixes", "Prefix") if name[-1] == "/" else ("Contents", "Key")
             xml += f"<{outer}><{inner}>{urllib.parse.quote_plus(name)}</{inner}>"
             if outer == "Contents":
-                when = time.gmtime(self.modified.get(name, 0) + self.clock_offset)
-                xml += time.strftime("<LastModified>%Y-%m-%dT%H:%M:%S.000Z</LastModified>", when)
+                xml += f"<LastModified>{self.timestamp(self.modified.get(name, 0))}</LastModified>"
             xml += f"</{outer}>"
         if end < len(names):
             xml += ("<IsTruncated>true</IsTruncated>"

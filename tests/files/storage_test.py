@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import time
 
 import skiff
 from file_case import KEYS, SOON, FileCase, SimulatedBucket, blob_bytes
@@ -43,6 +44,21 @@ class StorageTest(FileCase):
         shutil.rmtree(server.data / "blobs/cache")
         server.start("--blob-config", bucket.config)
         self.assert_files(self.connect(server), data, output)
+
+    def test_the_parts_that_a_killed_server_left_in_the_bucket_are_discarded(self):
+        server = self.lan.server("a")
+        bucket = SimulatedBucket(server.host, self.directory, self.addCleanup)
+        with skiff.connect(server.start("--blob-config", bucket.config).kubeconfig) as cluster:
+            cluster.upload(os.urandom(1 << 20))
+        server.kill()
+        (stored,) = bucket.s3.objects
+        days_old = {f"{stored}a": 0, f"{stored}b": 2, "site/other/c": 2}
+        bucket.s3.uploads = {key: {1: b"part"} for key in days_old}
+        bucket.s3.begun = {key: time.time() - days * 86400 for key, days in days_old.items()}
+        bucket.s3.clock_offset = -3 * 86400  # By this machine's clock, all three are old.
+        server.start("--blob-config", bucket.config)
+        eventually(lambda: set(bucket.s3.uploads), {f"{stored}a", "site/other/c"})
+        self.assertEqual(list(bucket.s3.objects), [stored])
 
     def test_a_bucket_that_is_down_is_named_in_the_error(self):
         server = self.server("a")
