@@ -88,9 +88,9 @@ class Components {
   Component& apply_manifests = list.Add(
       {.start = Call(&Components::StartManifests), .stop = [this] { manifests.StopApplying(); }});
   // Backups end in the first pass, because the post-hooks of a cancelled one need every node.
-  Component& schedule_backups =
-      list.Add({.start = [this] { return backups.StartSchedule(base, plane, nodes); },
-                .interrupt = [this] { backups.StopSchedule(); }});
+  Component& schedule_backups = list.Add(
+      {.start = [this] { return backups.StartSchedule(base, plane, nodes, blobs.backup_access()); },
+       .interrupt = [this] { backups.StopSchedule(); }});
   Component& auto_advance = list.Add<harness::AutoAdvanceComponent>(base, plane, nodes, harness);
   // A call under way may use any component, so nothing stops before the last one has returned.
   Component& await_calls = list.Add({.stop = [this] { host_calls.gate()->AwaitEmpty(); }});

@@ -12,10 +12,11 @@ absl::Status BackupsComponent::Start() {
 
 absl::Status BackupsComponent::StartSchedule(const server::Foundation& base,
                                              const server::ControlPlaneComponent& plane,
-                                             const server::NodesComponent& nodes) {
+                                             const server::NodesComponent& nodes,
+                                             blobs::BackupAccess* blobs) {
   if (backups_ == nullptr) return absl::OkStatus();
   return backups_->Start({plane.single(), nodes.all(), nodes.local()->images(), base.loops.front(),
-                          &context_.metrics, files_.keys(), base.credentials.authority()});
+                          &context_.metrics, files_.keys(), base.credentials.authority(), blobs});
 }
 
 }  // namespace skiff::operations

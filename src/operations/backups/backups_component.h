@@ -21,7 +21,7 @@ class BackupsComponent final : public Component {
 
   absl::Status StartSchedule(const server::Foundation& base,
                              const server::ControlPlaneComponent& plane,
-                             const server::NodesComponent& nodes);
+                             const server::NodesComponent& nodes, blobs::BackupAccess* blobs);
   // Cancels a running backup, and waits for its post-hooks. It may be called again.
   void StopSchedule() {
     if (backups_ != nullptr) backups_->Stop();
