@@ -1,5 +1,6 @@
 """What a sandbox does however it is reached. sandbox_test.py runs these cases for each way."""
 
+import io
 import os
 import pathlib
 import signal
@@ -190,6 +191,24 @@ class FileCases(SharedSandbox):
         self.assertIn(b"Linux", self.box.read_file("/proc/version"))
         self.box.remove("a")
         self.assertNotIn("a", [each.name for each in self.box.list_files()])
+
+    def test_files_are_streamed_both_ways(self):
+        data = os.urandom(5 << 20)
+        self.box.write_file("streams/a", io.BytesIO(data), mode=0o600)
+        self.assertEqual(self.box.stat("streams/a").mode & 0o777, 0o600)
+        with self.box.open("streams/a") as file:
+            self.box.write_file("streams/b", file)
+            file.seek(-3, os.SEEK_END)
+            self.assertEqual(file.read(), data[-3:])
+        with self.box.open("streams/b") as file:
+            self.assertTrue(file.read(7) + file.read() == data)
+        self.box.open("streams/b").close()
+        self.assertRaises(FileNotFoundError, self.box.open, "streams/none")
+        self.assertRaises(IsADirectoryError, self.box.open, "streams")
+        self.assertRaises(PermissionError, self.box.open, "streams/a", user="ann")
+        with self.assertRaisesRegex(ValueError, "closed file"):
+            self.box.write_file("streams/c", file)
+        self.box.remove("streams")
 
     def test_file_errors_are_distinct_and_name_the_path(self):
         self.box.write_file("/errors/secret", "1234", mode=0o600)

@@ -1,6 +1,7 @@
 """Sandboxes of an embedded cluster, of skiff.aio, and through `connect`."""
 
 import asyncio
+import io
 import os
 import signal
 import subprocess
@@ -143,7 +144,12 @@ class OtherKubernetes(SharedSandbox, unittest.TestCase):
         self.assertIn("/dev/pts/", self.output(["tty"], terminal=True))
         box.write_file("/a b/c", b"\xff", mode=0o600)
         self.assertEqual(box.read_file("/a b/c"), b"\xff")
+        box.write_file("/a b/c", io.BytesIO(data := os.urandom(5 << 20)), mode=0o400)
+        self.assertEqual(self.output(["stat", "-c", "%a", "/a b/c"]), "400\n")
+        with box.open("/a b/c") as file:
+            self.assertTrue(file.read() == data)
         for error, call in ((FileNotFoundError, lambda: box.read_file("/none")),
+                            (FileNotFoundError, lambda: box.open("/none")),
                             (FileNotFoundError, lambda: box.exec(["none"])),
                             (IsADirectoryError, lambda: box.write_file("/tmp", "x")),
                             (skiff.UnsupportedError, box.list_files),

@@ -89,6 +89,22 @@ class Case(unittest.TestCase):
         self.assertEqual(status.get("reason"), "HostLimitation", status)
         return status["message"]
 
+    def check_a_shared_tree(self, image):
+        tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (tree / "in/sealed/empty").mkdir(parents=True)
+        (tree / "in/data").write_bytes(bytes(2 << 20))
+        (tree / "in/sealed").chmod(0o500)
+        upload = self.cluster.upload(tree / "in")
+        for name in ("first", "second"):
+            job = self.cluster.run(image, "echo >> in/data", files={"in": upload}, outputs=["in"])
+            self.assertTrue((result := job.result(PATIENCE)).succeeded, result)
+            self.assertEqual(job.save_outputs(tree / name),
+                             skiff.SavedOutputs(1, (2 << 20) + 1, {}))
+            self.assertEqual((tree / name / "in/sealed").stat().st_mode & 0o777, 0o500)
+            self.assertTrue((tree / name / "in/sealed/empty").is_dir())
+            job.delete()
+        upload.delete()
+
     def warnings(self):
         events = self.cluster.list("events", fields="reason=RootlessFeatureOff")
         return "\n".join(event["message"] for event in events)
@@ -120,6 +136,12 @@ class Processes(Case):
                                                files={"in": "a"}, outputs=["out"])
         self.assertEqual(job.result(PATIENCE).files, {"out": b"ab"})
 
+    def test_a_shared_tree_and_its_removal(self):
+        data = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.open(runtime="process", data_dir=data)
+        self.check_a_shared_tree(None)
+        eventually(lambda: not [name for _, _, names in os.walk(data / "blobs") for name in names])
+
     def test_another_user_is_refused(self):
         cluster = self.open(runtime="process")
         cluster.create(pod("other", "true", securityContext={"runAsUser": 7}))
@@ -150,6 +172,10 @@ class NoNamespaces(Case):
 
 
 class Containers(Case):
+    def test_a_shared_tree(self):
+        self.open()
+        self.check_a_shared_tree(IMAGE)
+
     def test_inputs_and_outputs(self):
         job = self.open().run(IMAGE, "cat in - > out/a; chmod 0 out/a out", stdin="b", user=70,
                               files={"in": "a"}, outputs=["out/"])

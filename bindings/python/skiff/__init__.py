@@ -18,6 +18,7 @@ from .dashboard import Dashboard
 from .errors import *  # noqa: F401,F403: one class a code.
 from .extend import (AdmissionHook, CannotStart, Container, Controller, ControllerClient, Denied,
                      Review, Runtime, admission, controller)
+from .files import OutputRef, SavedOutputs, Upload
 from .harness import SavedCluster
 from .images import Image, ImageInfo
 from .limitations import HostLimitation, HostLimitationWarning
@@ -48,7 +49,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Queue", "QueueStatus",
            "Audit", "Dashboard", "Datastore",
            "Client", "Connection", "ExecResult", "Job", "JobOutput", "UserClient", "connect",
-           "MAX_INPUT_BYTES", "MapResult", "Response",
+           "MAX_INPUT_BYTES", "MapResult", "Response", "OutputRef", "SavedOutputs", "Upload",
            "BackgroundCommand", "Command", "CommandExit", "CommandResult", "FileInfo", "Output",
            "Sandbox",
            # Type checkers read only literal names here.

@@ -10,6 +10,7 @@ from . import errors
 from ._backend import Pollable, Reconnecting, Stream
 from ._io import IO
 from ._library import Deadline
+from ._transfer import Request, Transfer
 
 T = TypeVar("T")
 _THREADS = 8  # For requests only; a wait holds no thread.
@@ -40,6 +41,21 @@ class AsyncIO(IO):
 
     async def call(self, function: Callable[..., T], *arguments: Any) -> T:
         return await asyncio.wrap_future(self._submit(function, *arguments))
+
+    async def transfer(self, transfer: Transfer, call: Callable[[], object]) -> None:
+        if transfer.is_brief:
+            await self.call(call)
+            return
+        loop = asyncio.get_running_loop()
+        requests: asyncio.Queue[Request] = asyncio.Queue()
+        try:
+            transfer.start(call, lambda each: loop.call_soon_threadsafe(requests.put_nowait, each),
+                           reads_on_caller=False)
+            while transfer.serve(await requests.get()):
+                pass
+        except BaseException:
+            transfer.cancel()
+            raise
 
     async def acquire(self, function: Callable[..., T], *arguments: Any) -> T:
         """Calls a function whose result must be closed, also if this task is cancelled."""

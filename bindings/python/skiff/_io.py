@@ -10,6 +10,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any, TypeVar, cast
 
 from ._backend import Pollable, Stream
+from ._transfer import Transfer
 
 T = TypeVar("T")
 
@@ -20,6 +21,13 @@ class IO:
     async def call(self, function: Callable[..., T], *arguments: Any) -> T:
         """Calls a function that blocks briefly."""
         return function(*arguments)
+
+    async def transfer(self, transfer: Transfer, call: Callable[[], object]) -> None:
+        """Makes a call that has the callbacks of `transfer`."""
+        if transfer.is_brief:
+            call()
+        else:
+            transfer.run(call)
 
     async def acquire(self, function: Callable[..., T], *arguments: Any) -> T:
         """Calls a function whose result has a `close` method."""

@@ -44,6 +44,8 @@ lib = _load()
 
 _V, _S, _I, _L = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int, ctypes.c_int64
 _PV, _PZ = ctypes.POINTER(ctypes.c_void_p), ctypes.POINTER(ctypes.c_size_t)
+READ_FN = ctypes.CFUNCTYPE(_V, _V, _V, ctypes.c_size_t, _PZ)
+PROGRESS_FN = ctypes.CFUNCTYPE(_V, _V, _L, _L)
 _FUNCTIONS = {
     "skiff_version": (_S,),
     "skiff_code_name": (_S, _I),
@@ -90,7 +92,19 @@ _FUNCTIONS = {
     "skiff_logs": (_I, _V, _S, _S, _S, _L, _PV, _PZ, _PV),
     "skiff_patch": (_I, _V, _S, _S, _S, _S, _S, _PV, _PV),
     "skiff_scale": (_I, _V, _S, _S, _S, ctypes.c_int32, _PV),
-    "skiff_job_run_with": (_I, _V, _S, _S, ctypes.POINTER(_S), _S, _V, ctypes.c_size_t, _PV, _PV),
+    "skiff_job_run_from": (_I, _V, _S, _S, ctypes.POINTER(_S), _S, _V, ctypes.c_size_t, PROGRESS_FN,
+                           _V, _PV, _PV),
+    "skiff_job_save_outputs": (_I, _V, _S, _S, _S, PROGRESS_FN, _V, _PV, _PV),
+    "skiff_job_open_output": (_I, _V, _S, _S, _S, _PV, _PV),
+    "skiff_job_delete": (_I, _V, _S, _S, _PV),
+    "skiff_upload_create": (_I, _V, _S, _S, _V, _L, PROGRESS_FN, _V, _PV, _PV),
+    "skiff_upload_find": (_I, _V, _S, _S, _PV, _PV),
+    "skiff_upload_list": (_I, _V, _S, _PV, _PV),
+    "skiff_upload_delete": (_I, _V, _S, _S, _PV),
+    "skiff_reader_size": (_L, _V),
+    "skiff_reader_read": (_I, _V, _V, ctypes.c_size_t, _PZ, _PV),
+    "skiff_reader_free": (None, _PV),
+    "skiff_progress_line": (_I, _L, _L, _L, _I, _PV, _PV),
     "skiff_job_check": (_I, _V, _S, ctypes.POINTER(_S), _S, _V, ctypes.c_size_t, _PV),
     "skiff_job_logs": (_I, _V, _S, _S, _S, _L, _PV, _PZ, _PV),
     "skiff_operation_fd": (_I, _V),
@@ -103,7 +117,9 @@ _FUNCTIONS = {
     "skiff_exec_wait_open": (_I, _V, _S, _S, _S, ctypes.POINTER(_S), _L, _PV, _PV),
     "skiff_logs_follow_open": (_I, _V, _S, _S, _S, _L, _L, _PV, _PV),
     "skiff_map_open": (_I, _V, ctypes.c_size_t, _I, _PV, _PV),
-    "skiff_map_submit": (_I, _V, _S, _S, ctypes.POINTER(_S), _S, _V, ctypes.c_size_t, _PV),
+    "skiff_map_submit_from": (_I, _V, _S, _S, ctypes.POINTER(_S), _S, _V, ctypes.c_size_t,
+                              PROGRESS_FN, _V, _PV),
+    "skiff_map_share": (_I, _V, _S, _V, ctypes.c_size_t, PROGRESS_FN, _V, _PV),
     "skiff_map_skip": (_I, _V, _S, _PV),
     "skiff_map_end_input": (_I, _V, _PV),
     "skiff_job_plan": (_I, _S, _S, ctypes.POINTER(_S), _S, _V, ctypes.c_size_t, _PV, _PV),

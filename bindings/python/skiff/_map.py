@@ -19,6 +19,8 @@ from ._manifests import command_words
 from ._map_pickle import dumps, load_result
 from ._operations import Operations, job_output
 from ._pollable import DONE, NEEDS_INPUT, Operation, Step
+from ._transfer import Transfer
+from .files import OutputRef, UploadInfo
 from .images import Image
 from .results import JobOutput, MapResult
 
@@ -64,9 +66,8 @@ class Map:
         self._items: dict[int, Any] = {}  # Those in flight, by index.
 
     def _prepare(self) -> None:
-        """Reads the inputs that all items share, and raises for options that would fail all."""
-        shared = dict(_run.read_inputs(self._options.get("files"), self._options.get("stdin")))
-        self._options.update(stdin=shared.pop(None, None), files=shared)
+        """Raises for options that would fail all items."""
+        self._options["files"] = dict(self._options.get("files") or {})
         if callable(self._task):
             self._command = [self._python, _WORKER_FILE, str(sys.implementation.cache_tag)]
             self._options["files"].update({_WORKER_FILE: Path(worker.__file__).read_bytes(),
@@ -82,7 +83,7 @@ class Map:
     async def _check_python(self) -> None:
         """Bytecode runs only on the Python version that made it."""
         options: dict[str, Any] = {"ttl": _CHECK_TTL_SECONDS, **self._options, "files": None,
-                                   "stdin": None, "outputs": None}
+                                   "stdin": None, "outputs": None, "progress": None}
         command = [self._python, "-c", "import sys; print(sys.implementation.cache_tag)"]
         job = await self._io.call(
             functools.partial(self._client.run, self._image, command, **options))
@@ -101,26 +102,46 @@ class Map:
                 f"cannot map a function: this program runs on Python {sys.implementation.cache_tag}"
                 f", and {where} has {found}; use the same version, or map a command")
 
-    def _encode(self, item: Any) -> tuple[Any, ...]:
-        command, options = [*self._command], {**self._options}
+    async def _share(self, jobs: Operation) -> None:
+        """Hands the library the inputs that all items get."""
+        transfer = Transfer(self._options.get("progress"))
+        shared = _run.sources(self._options, transfer)
+        await self._io.transfer(transfer, functools.partial(
+            jobs.call, lib.skiff_map_share, text(self._namespace), *shared))
+
+    def _encode(self, item: Any, transfer: Transfer) -> tuple[Any, ...]:
+        command = [*self._command]
+        own: dict[str, Any] = {}
         if self._function is not None:
-            options["files"] = {**options["files"], worker.ITEM_FILE: dumps(item, "the item")}
-        elif isinstance(item, (bytes, bytearray)):
-            options["stdin"] = item
+            own["files"] = {worker.ITEM_FILE: dumps(item, "the item")}
+        elif isinstance(item, (bytes, bytearray, UploadInfo, OutputRef)):
+            own["stdin"] = item
         elif isinstance(item, Mapping):
-            options["files"] = {**options["files"], **item}
+            own["files"] = item
         else:
             command += map(str, item if isinstance(item, (list, tuple)) else [item])
-        return _run.encode(self._image, command, options)
+        return *_run.describe(self._image, command, self._options), *_run.sources(own, transfer)
 
-    def _submit(self, jobs: Operation, item: Any) -> None:
+    def _begin_item(self, jobs: Operation, item: Any,
+                    transfer: Transfer) -> Callable[[], None] | None:
+        """Submits or skips the item, or returns the call that submits it with its transfer."""
         try:
-            arguments = self._encode(item)
+            arguments = self._encode(item, transfer)
         except (errors.SkiffError, TypeError) as error:
             message = str(error).replace("\0", "") or type(error).__name__
             jobs.call(lib.skiff_map_skip, message.encode(errors="backslashreplace"))
-        else:
-            jobs.call(lib.skiff_map_submit, text(self._namespace), *arguments)
+            return None
+        submit = functools.partial(jobs.call, lib.skiff_map_submit_from, text(self._namespace),
+                                   *arguments)
+        if not transfer.is_brief:
+            return submit
+        submit()
+        return None
+
+    async def _submit(self, jobs: Operation, item: Any) -> None:
+        transfer = Transfer(self._options.get("progress"), reported=(OSError, TypeError))
+        if submit := await self._io.call(self._begin_item, jobs, item, transfer):
+            await self._io.transfer(transfer, submit)
 
     @staticmethod
     def _function_outcome(job: JobOutput) -> tuple[Any, str | None]:
@@ -153,6 +174,7 @@ class Map:
         with Operation(self._client, self._io, lib.skiff_map_open, number(self._limit, 32),
                        bool(ordered)) as jobs:
             try:
+                await self._share(jobs)
                 while (step := await jobs.next()).state != DONE:
                     if step.state != NEEDS_INPUT:
                         yield self._result(step)
@@ -162,7 +184,7 @@ class Map:
                     except StopAsyncIteration:
                         jobs.call(lib.skiff_map_end_input)
                         continue
-                    await self._io.call(self._submit, jobs, self._items[taken])
+                    await self._submit(jobs, self._items[taken])
                     taken += 1
             finally:
                 await source.aclose()

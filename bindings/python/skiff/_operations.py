@@ -91,6 +91,9 @@ class Operations:
         step = await self._job(name, namespace, _ADVANCE_CLOCK | _CANCEL, deadline)
         return _result(JobResult, step.item)
 
+    def delete_job(self, name: str, namespace: str) -> None:
+        self.backend._call(lib.skiff_job_delete, self._in(namespace), text(name))
+
     async def job_output(self, name: str, namespace: str, deadline: Deadline,
                          logs: bool = True) -> JobOutput:
         flags = _ADVANCE_CLOCK | (_READ_LOG if logs else _READ_FILES)

@@ -87,7 +87,7 @@ class Operation:
         call(lambda _, *rest: function(self._pointer, *rest), *arguments)
 
     def call(self, function: Any, *arguments: Any) -> None:
-        """Calls a function such as skiff_map_submit."""
+        """Calls a function such as skiff_map_skip."""
         with self._lock:
             self._call_locked(self._backend._call, function, *arguments)
 

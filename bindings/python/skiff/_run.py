@@ -5,21 +5,26 @@ import ctypes
 import json
 import math
 import os
-from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
-from typing import IO, Any, Union
+from collections.abc import Mapping, Sequence
+from typing import Any, Union
 
 from . import errors
 from ._arguments import text
 from ._backend import Backend
-from ._library import lib, take
+from ._io import IO
+from ._library import READ_FN, lib, take
 from ._manifests import command_words
 from ._pollable import strings
+from ._sandbox_library import milliseconds
+from ._transfer import Progress, Readable, Transfer
+from .files import OutputRef, SavedOutputs, Upload, UploadInfo, ask, upload_of
 
-MAX_INPUT_BYTES = 32 << 20
-Content = Union[bytes, str, os.PathLike[str], IO[bytes]]
+MAX_INPUT_BYTES = 32 << 20  # Where the cluster stores no blobs.
+Uploadable = Union[bytes, str, os.PathLike[str], Readable]
+Content = Union[Uploadable, UploadInfo, OutputRef]
 
-_MAX_FILES = 10000
+_BRIEF_BYTES = 1 << 20
+_BYTES, _PATH, _STREAM, _UPLOAD, _JOB_OUTPUT = range(5)  # skiff_source_kind
 _OPTION_NAMES = {"timeout": "timeoutMs", "run_timeout": "runTimeoutMs", "ttl": "ttlMs",
                  "pull_secrets": "pullSecrets", "gpu_resource": "gpuResource",
                  "user_namespace": "userNamespace", "queue_user": "queueUser"}
@@ -29,57 +34,42 @@ class _Input(ctypes.Structure):
     _fields_ = (("path", ctypes.c_char_p), ("data", ctypes.c_char_p), ("size", ctypes.c_size_t))
 
 
-def _expand(path: str, content: Content) -> Iterator[tuple[str, Content]]:
-    """Yields a file, or the files below a directory."""
-    if not isinstance(content, os.PathLike) or not os.path.isdir(content):
-        yield path, content
-        return
-    for child in sorted(Path(content).iterdir()):
-        if child.is_symlink() or not (child.is_file() or child.is_dir()):
-            raise errors.InvalidError(f"cannot run a Job: the input {child} is a symbolic link or "
-                                      "a special file")
-        yield from _expand(f"{path}/{child.name}", child)
+class _Source(ctypes.Structure):
+    _fields_ = (("path", ctypes.c_char_p), ("kind", ctypes.c_int), ("data", ctypes.c_char_p),
+                ("size", ctypes.c_size_t), ("origin", ctypes.c_char_p), ("name", ctypes.c_char_p),
+                ("namespace", ctypes.c_char_p), ("read", READ_FN), ("context", ctypes.c_void_p))
 
 
-def _read(content: Content, most: int) -> bytes:
-    if isinstance(content, str):
-        return content.encode()
-    if isinstance(content, (bytes, bytearray, memoryview)):
-        return bytes(content)
+def _source(path: bytes | None, content: Content, transfer: Transfer) -> _Source:
+    if isinstance(content, (str, bytes, bytearray, memoryview)):
+        data = content.encode() if isinstance(content, str) else bytes(content)
+        return _Source(path, _BYTES, data, len(data))
     if isinstance(content, os.PathLike):
-        with open(content, "rb") as file:
-            return file.read(most)
+        transfer.is_brief = False
+        return _Source(path, _PATH, origin=text(os.fsencode(content)))
+    if isinstance(content, UploadInfo):
+        return _Source(path, _UPLOAD, name=text(content.name), namespace=text(content.namespace))
+    if isinstance(content, OutputRef):
+        return _Source(path, _JOB_OUTPUT, origin=text(content.path), name=text(content.job),
+                       namespace=text(content.namespace))
     if not hasattr(content, "read"):
-        raise TypeError("an input must be bytes, str, a Path or a binary file, not "
-                        + type(content).__name__)
-    data = bytearray()
-    while len(data) < most and (piece := content.read(most - len(data))):
-        data += piece
-    return bytes(data)
+        raise TypeError("an input must be bytes, str, a Path, a binary file, an upload or a Job's "
+                        f"output, not {type(content).__name__}")
+    return _Source(path, _STREAM, read=transfer.read_callback(content))
 
 
-def read_inputs(files: Mapping[str, Content] | None,
-                stdin: Content | None) -> list[tuple[str | None, bytes]]:
-    """Returns paths (None for stdin) and contents. Stops just past a limit, for the library to
-    report it."""
-    def sources() -> Iterator[tuple[str | None, Content]]:
-        if stdin is not None:
-            yield None, stdin
-        for path, content in (files or {}).items():
-            yield from _expand(os.fspath(path), content)
+def _inputs(options: Mapping[str, Any]) -> list[tuple[bytes | None, Content]]:
+    """Returns the paths, None for stdin, and the contents."""
+    inputs = [(text(os.fspath(path)), each) for path, each in (options.get("files") or {}).items()]
+    return inputs if options.get("stdin") is None else [(None, options["stdin"]), *inputs]
 
-    inputs, left = [], MAX_INPUT_BYTES + 1
-    try:
-        for path, content in sources():
-            inputs.append((path, _read(content, left)))
-            left -= len(inputs[-1][1])
-            if left <= 0 or len(inputs) > _MAX_FILES + 1:
-                break
-    except OSError as error:
-        classes = {FileNotFoundError: errors.NotFoundError, PermissionError: errors.ForbiddenError}
-        raise classes.get(type(error), errors.InvalidError)(
-            f"cannot run a Job: cannot read an input: {error}") from None
-    return inputs
+
+def sources(options: Mapping[str, Any], transfer: Transfer) -> tuple[Any, ...]:
+    """Returns the arguments `sources` to `context` of skiff_job_run_from."""
+    each = [_source(path, content, transfer) for path, content in _inputs(options)]
+    if sum(source.size for source in each) > _BRIEF_BYTES:
+        transfer.is_brief = False
+    return (_Source * len(each))(*each), len(each), *transfer.progress_arguments()
 
 
 def keywords(arguments: Mapping[str, Any]) -> dict[str, Any]:
@@ -108,23 +98,62 @@ def _json_option(name: str, value: Any) -> Any:
     return dict(value) if isinstance(value, Mapping) else value
 
 
-def encode(image: str | None, command: str | Sequence[str] | None,
-           options: Mapping[str, Any]) -> tuple[Any, ...]:
-    """Returns the arguments `image` to `input_count` of skiff_job_run_with."""
+def describe(image: str | None, command: str | Sequence[str] | None,
+             options: Mapping[str, Any]) -> tuple[Any, ...]:
+    """Returns the arguments `image` to `options` of skiff_job_run_from."""
     words = command_words(command) if command else []
     settings = {_OPTION_NAMES.get(name, name): _json_option(name, value)
                 for name, value in options.items()
-                if value is not None and name not in ("files", "stdin", "namespace")}
-    inputs = [_Input(text(path), data, len(data))
-              for path, data in read_inputs(options.get("files"), options.get("stdin"))]
-    return (text(image), strings(words), json.dumps(settings).encode(),
-            (_Input * len(inputs))(*inputs), len(inputs))
+                if value is not None and name not in ("files", "stdin", "namespace", "progress")}
+    return text(image), strings(words), json.dumps(settings).encode()
 
 
-def submit(backend: Backend, image: str | None, command: str | Sequence[str] | None,
-           options: Mapping[str, Any]) -> str:
+def encode(image: str | None, command: str | Sequence[str] | None,
+           options: Mapping[str, Any]) -> tuple[Any, ...]:
+    """Returns the arguments `image` to `input_count` of skiff_job_check, which reads nothing. An
+    input that may be a directory is left out, and one that is large or not in memory is empty."""
+    inputs = []
+    for path, content in _inputs(options):
+        if isinstance(content, (str, bytes)) and len(content) <= _BRIEF_BYTES:
+            data = content.encode() if isinstance(content, str) else content
+            inputs.append(_Input(path, data, len(data)))
+        elif path is None or not isinstance(content, (os.PathLike, UploadInfo, OutputRef)):
+            inputs.append(_Input(path, b"", 0))
+    return *describe(image, command, options), (_Input * len(inputs))(*inputs), len(inputs)
+
+
+async def submit(backend: Backend, io: IO, image: str | None, command: str | Sequence[str] | None,
+                 options: Mapping[str, Any]) -> str:
     """Takes the keyword arguments of `run`, and returns the name of the Job."""
-    name = ctypes.c_void_p()
-    backend._call(lib.skiff_job_run_with, text(options.get("namespace") or backend.namespace),
-                  *encode(image, command, options), ctypes.byref(name))
+    name, transfer = ctypes.c_void_p(), Transfer(options.get("progress"))
+    arguments = (text(options.get("namespace") or backend.namespace),
+                 *describe(image, command, options), *sources(options, transfer))
+    await io.transfer(transfer, lambda: backend._call(lib.skiff_job_run_from, *arguments,
+                                                      ctypes.byref(name)))
     return take(name).decode()
+
+
+async def upload(backend: Backend, io: IO, content: Uploadable, name: str | None,
+                 ttl: float | None, namespace: str, progress: Progress) -> Upload:
+    if ttl is not None and not ttl > 0:
+        raise errors.InvalidError(f"cannot upload: ttl is {ttl}; it must be above 0")
+    transfer, stored = Transfer(progress), []
+    source = (_Source(None, _PATH, origin=text(os.fsencode(content))) if isinstance(content, str)
+              else _source(None, content, transfer))
+    transfer.is_brief = False
+    arguments = (text(namespace or backend.namespace), text(name), ctypes.byref(source),
+                 milliseconds(ttl), *transfer.progress_arguments())
+    await io.transfer(transfer,
+                      lambda: stored.append(ask(backend, lib.skiff_upload_create, *arguments)))
+    return upload_of(backend, stored[0])
+
+
+async def save_outputs(backend: Backend, io: IO, job: str, namespace: str,
+                       directory: str | os.PathLike[str], progress: Progress) -> SavedOutputs:
+    transfer, saved = Transfer(progress), []
+    transfer.is_brief = False
+    arguments = (text(namespace), text(job), text(os.fsencode(directory)),
+                 *transfer.progress_arguments())
+    await io.transfer(transfer,
+                      lambda: saved.append(ask(backend, lib.skiff_job_save_outputs, *arguments)))
+    return SavedOutputs(saved[0]["files"], saved[0]["bytes"], saved[0]["errors"])

@@ -11,7 +11,7 @@ from typing import Any
 
 from . import errors
 from ._backend import Object
-from ._library import Handle, lib, take
+from ._library import READ_FN, Handle, lib, take
 
 
 class CommandEvent(ctypes.Structure):
@@ -33,6 +33,8 @@ _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_attach": (_V, _L, _PV),
     "sandbox_read_file": (_V, _S, _S, _PV, ctypes.POINTER(_Z)),
     "sandbox_write_file": (_V, _S, _S, _Z, _S),
+    "sandbox_write_stream": (_V, _S, READ_FN, _V, _S),
+    "sandbox_open_file": (_V, _S, _S, _PV),
     "sandbox_stat": (_V, _S, _S, _PV),
     "sandbox_list_files": (_V, _S, _S, _PV),
     "sandbox_make_directory": (_V, _S, _S),

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, TypedDict
 
@@ -13,6 +14,7 @@ from ._io import IO
 from ._library import Deadline
 from ._operations import Operations
 from ._sandbox_library import manifest, milliseconds, options
+from .files import UploadInfo
 from .images import Image
 
 if TYPE_CHECKING:
@@ -41,9 +43,18 @@ class SandboxOptions(TypedDict, total=False):
     start_timeout: float | None
     labels: Mapping[str, str] | None
     pod_patch: Object | None
+    files: Mapping[str, UploadInfo] | None
 
 
-def _encode(given: SandboxOptions) -> bytes:
+def _uploads(files: Mapping[str, UploadInfo]) -> Object:
+    for path, upload in files.items():
+        if not isinstance(upload, UploadInfo):
+            raise TypeError(f"files[{path!r}]: want an upload, not {type(upload).__name__}; use "
+                            "`upload` first, or the sandbox's write_file or copy_in")
+    return {os.fspath(path): upload._json() for path, upload in files.items()}
+
+
+def _encode(given: SandboxOptions, namespace: str) -> bytes:
     if unknown := given.keys() - SandboxOptions.__annotations__.keys():
         raise TypeError(f"sandbox() got an unexpected keyword argument {min(unknown)!r}")
     return options(
@@ -53,6 +64,7 @@ def _encode(given: SandboxOptions) -> bytes:
         disk=given.get("disk"), pids=(given["pids"] or 0) if "pids" in given else None,
         network=given.get("network"), userNamespace=given.get("user_namespace"),
         strict=given.get("strict"), podPatch=given.get("pod_patch"),
+        files=_uploads(given.get("files") or {}), namespace=namespace,
         lifetimeMs=milliseconds(given["lifetime"]) if "lifetime" in given else None,
         startTimeoutMs=milliseconds(given.get("start_timeout", START_TIMEOUT)))
 
@@ -63,7 +75,8 @@ class _NewPod:
     def __init__(self, client: Client, image: str, given: SandboxOptions) -> None:
         self._client = client
         self.namespace = given.get("namespace") or client.namespace
-        pod = manifest(text(image), _encode(given), portable=not client._is_skiff())
+        pod = manifest(text(image), _encode(given, self.namespace),
+                       portable=not client._is_skiff())
         self.name: str = client.create(pod, self.namespace)["metadata"]["name"]
 
     def close(self) -> None:

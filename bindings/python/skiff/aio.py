@@ -6,6 +6,7 @@
 
 A wait holds no thread. Cancelling a task ends its call at once and leaves the cluster as it is: a
 Job continues until Job.cancel() stops it, and a write that was already sent may still happen.
+A transfer of files has a thread, which reads its streams; `progress` is called on the event loop.
 """
 from __future__ import annotations
 
@@ -24,10 +25,13 @@ from ._library import Deadline
 from ._manifests import command_words
 from ._operations import Operations
 from ._options import arguments
-from ._run import Content
+from ._run import Content, Uploadable
 from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
+from ._transfer import Progress
+from .aio_files import File, Upload, upload_of
 from .aio_sandbox import Command, OpeningSandbox, Sandbox
 from .backups import Backup, RestoredClaim
+from .files import OutputRef, SavedOutputs, UploadInfo, open_output
 from .images import Image, ImageInfo
 from .limitations import HostLimitation
 from .members import Member
@@ -41,7 +45,8 @@ if TYPE_CHECKING:
 
     from ._map import Items, Task
 
-__all__ = ["Client", "Cluster", "Command", "Job", "Queue", "Sandbox", "Watch", "connect"]
+__all__ = ["Client", "Cluster", "Command", "File", "Job", "Queue", "Sandbox", "Upload", "Watch",
+           "connect"]
 
 
 class _Opened:
@@ -133,6 +138,22 @@ class Job:
                     start_timeout: float | None = None) -> AsyncGenerator[bytes, None]:
         return self._operations.follow_logs(f"jobs.batch/{self.name}", container, self.namespace,
                                             offset, start_timeout)
+
+    def output(self, path: str | os.PathLike[str]) -> OutputRef:
+        return OutputRef(self.name, self.namespace, os.fspath(path))
+
+    async def save_outputs(self, directory: str | os.PathLike[str], *,
+                           progress: Progress = None) -> SavedOutputs:
+        return await _run.save_outputs(self._operations.backend, self._operations.io, self.name,
+                                       self.namespace, directory, progress)
+
+    def open(self, path: str | os.PathLike[str]) -> File:
+        """Use the result with `async with` or `await`."""
+        return File(self._operations.io, functools.partial(open_output, self._operations.backend,
+                                                           self.name, self.namespace, path))
+
+    async def delete(self) -> None:
+        await self._operations.io.call(self._operations.delete_job, self.name, self.namespace)
 
 
 class Client(_Opened):
@@ -230,11 +251,23 @@ class Client(_Opened):
                   pids: int | None = None, run_timeout: float | None = None, retries: int = 0,
                   ttl: float | None = None, network: bool = True, user_namespace: bool = False,
                   strict: bool = False, queue: str | None = None, priority: int = 0,
-                  queue_user: str | None = None) -> Job:
+                  queue_user: str | None = None, progress: Progress = None) -> Job:
         options = _run.keywords(locals())
         image = await _image_builds.reference_of(self.sync, self._io, image, namespace)
-        job = await self._io.call(functools.partial(self.sync.run, image, command, **options))
-        return self.job(job.name, job.namespace)
+        return self.job(await _run.submit(self.sync, self._io, image, command, options), namespace)
+
+    async def upload(self, path_or_stream: Uploadable, *, name: str | None = None,
+                     ttl: float | None = None, namespace: str = "",
+                     progress: Progress = None) -> Upload:
+        return upload_of(await _run.upload(self.sync, self._io, path_or_stream, name, ttl,
+                                           namespace, progress), self._io)
+
+    async def find_upload(self, name: str, namespace: str = "") -> Upload:
+        return upload_of(await self._io.call(self.sync.find_upload, name, namespace), self._io)
+
+    async def list_uploads(self, namespace: str = "") -> builtins.list[Upload]:
+        return [upload_of(each, self._io)
+                for each in await self._io.call(self.sync.list_uploads, namespace)]
 
     def map(self, function_or_command: Task, inputs: Items, *, image: str | Image | None = None,
             max_in_flight: int = 8, ordered: bool = True, python: str = "python3",
@@ -284,12 +317,13 @@ class Client(_Opened):
                 strict: bool = True, lifetime: float | None = 3600,
                 start_timeout: float | None = START_TIMEOUT,
                 labels: Mapping[str, str] | None = None,
-                pod_patch: Object | None = None) -> OpeningSandbox:
+                pod_patch: Object | None = None,
+                files: Mapping[str, UploadInfo] | None = None) -> OpeningSandbox:
         given = SandboxOptions(
             name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
-            pod_patch=pod_patch)
+            pod_patch=pod_patch, files=files)
         return OpeningSandbox(self.sync, self._io, functools.partial(
             _sandbox_lifecycle.create, self.sync, self._io, image, given))
 

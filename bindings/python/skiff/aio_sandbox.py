@@ -10,6 +10,8 @@ from . import sandbox, sandbox_commands
 from ._async_io import AsyncIO
 from ._backend import Object
 from ._library import Deadline
+from ._transfer import Readable
+from .aio_files import File
 from .sandbox import MAX_BYTES, Path, Terminal
 from .sandbox_commands import MAX_OUTPUT
 from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo, Output
@@ -80,7 +82,7 @@ class Command:
 
 class Sandbox:
     """As skiff.Sandbox. Cancelling `exec` kills its command. A file call runs on a thread, and goes
-    on to its end when it is cancelled."""
+    on to its end when it is cancelled, unless it writes a stream."""
 
     def __init__(self, sync: sandbox.Sandbox, io: AsyncIO) -> None:
         self.sync = sync
@@ -129,9 +131,13 @@ class Sandbox:
                         max_bytes: int | None = MAX_BYTES) -> bytes:
         return await self._call(self.sync.read_file, path, user=user, max_bytes=max_bytes)
 
-    async def write_file(self, path: Path, data: str | bytes, *, mode: int | None = None,
+    def open(self, path: Path, *, user: int | str | None = None) -> File:
+        """Use the result with `async with` or `await`."""
+        return File(self._io, functools.partial(self.sync.open, path, user=user))
+
+    async def write_file(self, path: Path, data: str | bytes | Readable, *, mode: int | None = None,
                          user: int | str | None = None) -> None:
-        await self._call(self.sync.write_file, path, data, mode=mode, user=user)
+        await self.sync._write_file(self._io, path, data, mode, user)
 
     async def stat(self, path: Path, *, user: int | str | None = None) -> FileInfo:
         return await self._call(self.sync.stat, path, user=user)

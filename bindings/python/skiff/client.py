@@ -2,20 +2,23 @@
 from __future__ import annotations
 
 import builtins
+import io
 import os
 from abc import abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from . import _image_builds, _run, _sandbox_lifecycle, errors
-from ._arguments import Manifest, Manifests
+from ._arguments import Manifest, Manifests, text
 from ._backend import Backend, Object
 from ._io import IO, complete, iterate
-from ._library import Deadline
+from ._library import Deadline, lib
 from ._manifests import command_words, files_of, read_file
 from ._operations import Operations
-from ._run import Content
+from ._run import Content, Uploadable
 from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
+from ._transfer import Progress
+from .files import OutputRef, SavedOutputs, Upload, UploadInfo, ask, open_output, upload_of
 from .images import Image
 from .queues import Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult, Response
@@ -49,8 +52,8 @@ class Job:
         return complete(self._operations.finish_job(self.name, self.namespace, Deadline(timeout)))
 
     def result(self, timeout: float | None = None, *, logs: bool = True) -> JobOutput:
-        """As wait, and also reads the log and the output files of the last container. Only the log
-        needs the pod's node, and `logs=False` leaves it out."""
+        """As wait, and also reads the log and up to 32 MiB of the output files of the last
+        container. `logs=False` leaves the log out."""
         return complete(self._operations.job_output(self.name, self.namespace, Deadline(timeout),
                                                     logs))
 
@@ -68,6 +71,27 @@ class Job:
         """Waits for a pod to start, and yields its log until the container ends."""
         return iterate(self._operations.follow_logs(f"jobs.batch/{self.name}", container,
                                                     self.namespace, offset, start_timeout))
+
+    def output(self, path: str | os.PathLike[str]) -> OutputRef:
+        """Names a file or directory among the outputs, for the `files` or `stdin` of another Job.
+        That Job waits for this one, and fails if this one fails."""
+        return OutputRef(self.name, self.namespace, os.fspath(path))
+
+    def save_outputs(self, directory: str | os.PathLike[str], *,
+                     progress: Progress = None) -> SavedOutputs:
+        """Copies the outputs into `directory`, which is created. Raises ConflictError if the Job
+        has not ended. `progress` is as in Client.upload."""
+        return complete(_run.save_outputs(self._operations.backend, IO(), self.name, self.namespace,
+                                          directory, progress))
+
+    def open(self, path: str | os.PathLike[str]) -> io.BufferedReader:
+        """Opens one output file of any size. Raises ConflictError if the Job has not ended, and
+        NotFoundError with the cause if there is no such output. Seeking back reads it again."""
+        return open_output(self._operations.backend, self.name, self.namespace, path)
+
+    def delete(self) -> None:
+        """Deletes the Job with its pods, log and files, and does not wait for its pods to stop."""
+        self._operations.delete_job(self.name, self.namespace)
 
 
 class Client(Backend):
@@ -126,9 +150,9 @@ class Client(Backend):
         if files is None:
             return self._apply(manifest, namespace)  # type: ignore[arg-type]
         applied = []
-        for file, text in [(file, read_file(file)) for file in files]:
+        for file, content in [(file, read_file(file)) for file in files]:
             try:
-                applied += self._apply(text, namespace)
+                applied += self._apply(content, namespace)
             except errors.SkiffError as error:
                 raise type(error)(f"{file}: {error}", error.status) from None
         return applied
@@ -160,7 +184,7 @@ class Client(Backend):
             pids: int | None = None, run_timeout: float | None = None, retries: int = 0,
             ttl: float | None = None, network: bool = True, user_namespace: bool = False,
             strict: bool = False, queue: str | None = None, priority: int = 0,
-            queue_user: str | None = None) -> Job:
+            queue_user: str | None = None, progress: Progress = None) -> Job:
         """Creates a Job that runs one container, and returns without waiting. docs/run.md
         describes every argument. An Image is built first, which `timeout` does not count.
 
@@ -169,11 +193,33 @@ class Client(Backend):
         request and limit. `timeout` includes the wait for a node, and `run_timeout` counts only the
         time in which the container runs. `annotations` are the pod's.
 
-        `files` maps paths in the container to bytes, text, Paths or binary files. With `stdin` they
-        may have MAX_INPUT_BYTES. `outputs` names files and directories for `Job.result().files`."""
+        `files` maps paths in the container to bytes, text, the Paths of files or trees, binary
+        streams, uploads, or other Jobs' outputs; `stdin` is one such. `outputs` names the files and
+        directories to keep. `progress` is as in `upload`."""
         options = _run.keywords(locals())
         image = complete(_image_builds.reference_of(self, IO(), image, namespace))
-        return self.job(_run.submit(self, image, command, options), namespace)
+        return self.job(complete(_run.submit(self, IO(), image, command, options)), namespace)
+
+    def upload(self, path_or_stream: Uploadable, *, name: str | None = None,
+               ttl: float | None = None, namespace: str = "", progress: Progress = None) -> Upload:
+        """Stores a file, a tree, a binary stream or bytes for many Jobs and sandboxes; a str is a
+        path. It stays until it is deleted, or for `ttl` seconds. Repeating an upload under its
+        `name` returns the same handle, and raises AlreadyExistsError for other content.
+
+        `progress` gets the bytes so far and the total, which is None while it is unknown. By
+        default a slow transfer has a bar if standard error is a terminal; False turns that off.
+        Ctrl-C ends the transfer, and so does an exception from the stream or from `progress`."""
+        return complete(_run.upload(self, IO(), path_or_stream, name, ttl, namespace, progress))
+
+    def find_upload(self, name: str, namespace: str = "") -> Upload:
+        """Raises NotFoundError if there is none."""
+        return upload_of(self, ask(self, lib.skiff_upload_find, text(namespace or self.namespace),
+                                   text(name)))
+
+    def list_uploads(self, namespace: str = "") -> builtins.list[Upload]:
+        """Returns the uploads of one namespace, sorted by name."""
+        return [upload_of(self, each)
+                for each in ask(self, lib.skiff_upload_list, text(namespace or self.namespace))]
 
     def map(self, function_or_command: Task, inputs: Items, *, image: str | Image | None = None,
             max_in_flight: int = 8, ordered: bool = True, python: str = "python3",
@@ -183,7 +229,8 @@ class Client(Backend):
         are those of `run`. Closing the generator deletes the Jobs that are left.
 
         A function is called with the item by `python`, which must have this program's version. A
-        command gets bytes as stdin, a mapping as input files, and any other item as arguments."""
+        command gets bytes, an upload or a Job's output as stdin, a mapping as input files, and any
+        other item as arguments. `files` and `stdin` are read once, for all items."""
         if not isinstance(inputs, Iterable):
             raise TypeError(f"inputs: want an iterable, not {type(inputs).__name__}")
         return iterate(self._map(self._operations, function_or_command, image, max_in_flight,
@@ -252,15 +299,17 @@ class Client(Backend):
                 strict: bool = True, lifetime: float | None = 3600,
                 start_timeout: float | None = START_TIMEOUT,
                 labels: Mapping[str, str] | None = None,
-                pod_patch: Object | None = None) -> Sandbox:
+                pod_patch: Object | None = None,
+                files: Mapping[str, UploadInfo] | None = None) -> Sandbox:
         """Creates a pod for untrusted code, and waits until it runs. It ends with `terminate`, or
         by itself after `lifetime` seconds. Memory and disk are limited to 1Gi unless they are
-        given. With `strict` it does not start where the host cannot enforce all of this."""
+        given. With `strict` it does not start where the host cannot enforce all of this.
+        `files` maps paths to uploads, of which the sandbox may change its own copy."""
         given = SandboxOptions(
             name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
-            pod_patch=pod_patch)
+            pod_patch=pod_patch, files=files)
         return self._open_sandbox(complete(_sandbox_lifecycle.create(self, IO(), image, given)))
 
     def find_sandbox(self, name: str, namespace: str = "",

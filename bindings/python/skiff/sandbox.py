@@ -2,6 +2,8 @@
 from __future__ import annotations
 
 import ctypes
+import io
+import mmap
 import os
 import socket
 from collections.abc import Mapping, Sequence
@@ -14,6 +16,8 @@ from ._io import IO, complete
 from ._library import lib, take
 from ._manifests import command_words
 from ._sandbox_library import SandboxHandle, milliseconds, options
+from ._transfer import Readable, Transfer
+from .files import open_file
 from .sandbox_commands import MAX_OUTPUT, Command, content
 from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo
 
@@ -129,12 +133,30 @@ class Sandbox:
                           ctypes.byref(size))
         return take(data, size.value)
 
-    def write_file(self, path: Path, data: str | bytes, *, mode: int | None = None,
+    def open(self, path: Path, *, user: int | str | None = None) -> io.BufferedReader:
+        """Opens a file of any size for reading. Seeking back reads it again."""
+        return open_file(lambda: self._handle.open(lib.skiff_sandbox_open_file, _path(path),
+                                                   options(user=user)), os.fsdecode(path))
+
+    def write_file(self, path: Path, data: str | bytes | Readable, *, mode: int | None = None,
                    user: int | str | None = None) -> None:
-        """Replaces the content in place. Creates the file and its directories if needed."""
-        encoded = content(data)
-        self._handle.call(lib.skiff_sandbox_write_file, _path(path), encoded, len(encoded),
-                          options(user=user, mode=mode))
+        """Replaces the content in place. Creates the file and its directories if needed. `data`
+        may be a binary stream of any length."""
+        complete(self._write_file(IO(), path, data, mode, user))
+
+    async def _write_file(self, pool: IO, path: Path, data: Any, mode: int | None,
+                          user: int | str | None) -> None:
+        transfer, how = Transfer(), options(user=user, mode=mode)
+        arguments: tuple[Any, Any]
+        # An mmap is written whole, wherever its position is.
+        if hasattr(data, "read") and not isinstance(data, mmap.mmap):
+            function = lib.skiff_sandbox_write_stream
+            arguments = transfer.read_callback(data), None
+        else:
+            encoded = content(data)
+            function, arguments = lib.skiff_sandbox_write_file, (encoded, len(encoded))
+        await pool.transfer(transfer,
+                            lambda: self._handle.call(function, _path(path), *arguments, how))
 
     def stat(self, path: Path, *, user: int | str | None = None) -> FileInfo:
         """Follows symbolic links."""
