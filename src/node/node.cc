@@ -540,11 +540,8 @@ void Node::Sync(const std::string& uid) {
   if (plan.action == PodPlan::Action::kStartContainer && LacksNetwork(*pod)) {
     plan.action = PodPlan::Action::kStartSandbox;
   }
-  const bool starts = plan.action == PodPlan::Action::kStartContainer;
   if (plan.whole_pod || IsTerminal(pod->object->As<corev1::Pod>())) run_inputs_.Forget(uid);
-  const bool waits = WaitsForImage(*pod, plan) ||
-                     (starts && ((csi_ && csi_->IsPending(uid)) || run_inputs_.IsPending(uid)));
-  if (waits || shutdown_.Forbids(*pod, plan)) plan.action = PodPlan::Action::kNone;
+  if (MustWait(uid, *pod, plan)) plan.action = PodPlan::Action::kNone;
   if (plan.whole_pod && !pod->memory.ending_since) BeginEndingPod(context_, now, *pod);
   if (!pod_status_.Delays(uid, *pod, plan)) pod_status_.Write(uid);
   // How it ended must be said first: after that nobody knows. The answer leads back here.
@@ -556,6 +553,12 @@ void Node::Sync(const std::string& uid) {
   if (plan.action != PodPlan::Action::kNone) return Act(uid, plan);
   if (UpdateShimDeadline(context_, uid, *pod)) return;
   if (pod->stale_volumes && pod->state && pod->state->alive) volumes_.Refresh(uid);
+}
+
+bool Node::MustWait(const std::string& uid, Pod& pod, const PodPlan& plan) {
+  const bool starts = plan.action == PodPlan::Action::kStartContainer;
+  return WaitsForImage(pod, plan) || shutdown_.Forbids(pod, plan) ||
+         (starts && ((csi_ && csi_->IsPending(uid)) || run_inputs_.IsPending(uid)));
 }
 
 std::string Node::VolumesDir(const std::string& uid) const {

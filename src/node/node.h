@@ -124,6 +124,8 @@ class Node final : public client::NodeApi, private PodWorkers {
   void Look(const std::string& uid);
   void Sync(const std::string& uid) override;
   void Act(const std::string& uid, const PodPlan& plan);
+  // Whether the planned action must not run yet.
+  bool MustWait(const std::string& uid, Pod& pod, const PodPlan& plan);
   void StartSandbox(const std::string& uid);
   // Gets the devices of plugins, and then calls StartContainer.
   void PrepareDevices(const std::string& uid, const PodPlan& plan);
