@@ -1,2 +1,2 @@
-skiff_room(server DIRS blobs components control_plane credentials membership serving workers
+skiff_room(server DIRS components control_plane credentials membership serving workers
   DEPS skiff_worker skiff_images skiff_apiserver skiff_controllers skiff_scheduler skiff_store)

@@ -6,10 +6,10 @@
 #include "base/thread.h"
 #include "client/remote/worker_protocol.h"
 #include "http/bind.h"
-#include "server/blobs/blob_routes.h"
 #include "server/control_plane/server_leases.h"
 #include "server/credentials/join_token_records.h"
 #include "server/serving/sign_in.h"
+#include "server/workers/blob_routes.h"
 #include "server/workers/node_enrollment.h"
 
 namespace skiff::server {

@@ -2,8 +2,8 @@
 
 #include "base/status.h"
 #include "blobs/node_cache.h"
-#include "server/blobs/blob_routes.h"
-#include "server/blobs/plane_access.h"
+#include "server/components/plane_access.h"
+#include "server/workers/blob_routes.h"
 
 namespace skiff::server {
 

@@ -1,4 +1,4 @@
-#include "server/blobs/blob_routes.h"
+#include "server/workers/blob_routes.h"
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

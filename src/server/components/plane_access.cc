@@ -1,4 +1,4 @@
-#include "server/blobs/plane_access.h"
+#include "server/components/plane_access.h"
 
 #include "absl/algorithm/container.h"
 #include "base/status.h"
