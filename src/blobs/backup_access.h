@@ -15,6 +15,9 @@ inline constexpr char kObjectsDir[] = "/blobs/objects";
 // and an empty file with which a restore keeps the new cluster out of the old one's S3 objects.
 inline constexpr char kRestoredMarker[] = "/blobs/restored";
 
+// Creates kRestoredMarker durably, before a restore writes the store.
+absl::Status MarkRestored(const std::string& data_dir);
+
 // A blob as it is stored, and so possibly encrypted with a key that a Secret holds.
 struct ExportedBlob {
   std::string key;  // "NAMESPACE/NAME", of the characters [a-z0-9.-].

@@ -11,6 +11,8 @@
 #include "absl/strings/str_split.h"
 #include "base/clock.h"
 #include "base/list_directory.h"
+#include "base/paths.h"
+#include "base/pending_file.h"
 #include "base/sync_directory.h"
 #include "blobs/backup_access.h"
 #include "blobs/blob_readers.h"
@@ -26,7 +28,7 @@ constexpr size_t kMostCachedBucketNames = 4096;
 std::string ParentOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 absl::Status MakeDurableDirectory(const std::string& path) {
-  if (access(path.c_str(), F_OK) == 0) return absl::OkStatus();
+  if (path.empty() || access(path.c_str(), F_OK) == 0) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(MakeDurableDirectory(ParentOf(path)));
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) return ErrnoStatus(errno, path);
   return SyncDirectory(ParentOf(path));
@@ -37,6 +39,12 @@ int64_t PlainSizeOf(const StoredObject& object) {
 }
 
 }  // namespace
+
+absl::Status MarkRestored(const std::string& data_dir) {
+  const std::string marker = AbsolutePathOf(data_dir) + kRestoredMarker;
+  SKIFF_RETURN_IF_ERROR(MakeDurableDirectory(ParentOf(marker)));
+  return ReplaceFileContents(marker, "", FileSync::kFileAndDirectory);
+}
 
 std::string StoredObject::Key() const {
   return absl::StrCat(blob.first, "/", blob.second, ".", token, encrypted ? ".enc" : "");
@@ -194,16 +202,23 @@ bool BlobObjects::KeepLocal(const BlobRef& blob) {
   return found != local_.end();
 }
 
-absl::StatusOr<StoredObject> BlobObjects::Find(const BlobRef& blob) {
+absl::StatusOr<StoredObject> BlobObjects::Find(const BlobRef& blob, bool remembered) {
   {
     const MutexLock lock(&mutex_);
+    if (!remembered) seen_in_bucket_.erase(blob);
     for (const auto* known : {&local_, &seen_in_bucket_}) {
       if (const auto found = known->find(blob); found != known->end()) return found->second;
     }
   }
   std::vector<StoredObject> listed;
   if (has_bucket()) {
-    SKIFF_ASSIGN_OR_RETURN(listed, ListBucket(absl::StrCat(blob.first, "/", blob.second, ".")));
+    const std::string prefix = absl::StrCat(blob.first, "/", blob.second, ".");
+    SKIFF_ASSIGN_OR_RETURN(listed, ListBucket(prefix));
+    SKIFF_ASSIGN_OR_RETURN(const BlobSettings settings, records_->Settings());
+    for (const std::string& folder : settings.earlier_folders) {
+      if (!listed.empty()) break;
+      SKIFF_ASSIGN_OR_RETURN(listed, ListBucket(prefix, folder));
+    }
   }
   if (listed.empty()) {
     return absl::NotFoundError(
@@ -217,7 +232,8 @@ absl::StatusOr<StoredObject> BlobObjects::Find(const BlobRef& blob) {
 // An object that is gone may have been replaced, which the next Find then learns.
 absl::StatusOr<std::string> BlobObjects::ReadBucket(const StoredObject& object, int64_t offset,
                                                     size_t bytes) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string folder, Folder());
+  SKIFF_ASSIGN_OR_RETURN(const std::string own, Folder());
+  const std::string& folder = object.earlier_folder.empty() ? own : object.earlier_folder;
   auto range = bucket_->Read(folder + object.Key(), offset, bytes, closing_);
   if (!absl::IsNotFound(range.status())) return range;
   const MutexLock lock(&mutex_);
@@ -251,8 +267,10 @@ std::vector<StoredObject> BlobObjects::ListLocal() {
   return objects;
 }
 
-absl::StatusOr<std::vector<StoredObject>> BlobObjects::ListBucket(const std::string& prefix) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string folder, Folder());
+absl::StatusOr<std::vector<StoredObject>> BlobObjects::ListBucket(
+    const std::string& prefix, const std::string& earlier_folder) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string own, Folder());
+  const std::string& folder = earlier_folder.empty() ? own : earlier_folder;
   SKIFF_ASSIGN_OR_RETURN(std::vector<BucketObject> listed,
                          bucket_->List(folder + prefix, closing_));
   // Times may have a resolution of a second, so the wanted form decides first.
@@ -265,6 +283,7 @@ absl::StatusOr<std::vector<StoredObject>> BlobObjects::ListBucket(const std::str
   for (const BucketObject& each : listed) {
     if (std::optional<StoredObject> object = StoredObject::Parse(each.key.substr(folder.size()))) {
       object->in_bucket = true;
+      object->earlier_folder = earlier_folder;
       objects.push_back(*std::move(object));
     }
   }

@@ -26,8 +26,9 @@ struct StoredObject {
   std::string token;
   bool encrypted = false;
   bool in_bucket = false;
-  bool verified = false;  // This process has computed its digest.
-  uint64_t use = 0;       // Of a local object: grows whenever a writer relies on it.
+  std::string earlier_folder = {};  // Set if it is in the bucket, but belongs to another cluster.
+  bool verified = false;            // This process has computed its digest.
+  uint64_t use = 0;                 // Of a local object: grows whenever a writer relies on it.
 
   std::string Key() const;
   static std::optional<StoredObject> Parse(absl::string_view key);
@@ -75,15 +76,17 @@ class BlobObjects {
 
   // Returns whether the blob is on this disk, and keeps a sweep that is under way from deleting it.
   bool KeepLocal(const BlobRef& blob);
-  // Looks on this disk first. kNotFound.
-  absl::StatusOr<StoredObject> Find(const BlobRef& blob);
+  // Looks on this disk first. Another server may have deleted an object that is `remembered`.
+  // kNotFound.
+  absl::StatusOr<StoredObject> Find(const BlobRef& blob, bool remembered = false);
   // Returns the stored bytes, or the blob's own.
   absl::StatusOr<std::unique_ptr<BlobReader>> OpenStored(const StoredObject& object);
   absl::StatusOr<std::unique_ptr<BlobReader>> Open(const StoredObject& object);
 
   std::vector<StoredObject> ListLocal();
   // Of the objects of one blob, the newest comes last.
-  absl::StatusOr<std::vector<StoredObject>> ListBucket(const std::string& prefix);
+  absl::StatusOr<std::vector<StoredObject>> ListBucket(const std::string& prefix,
+                                                       const std::string& earlier_folder = "");
   // Leaves a local object that a writer has relied on since it was listed.
   absl::Status Remove(const StoredObject& object);
   absl::Status AbortStaleBucketUploads();

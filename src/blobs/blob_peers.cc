@@ -42,7 +42,8 @@ void BlobPeers::Prefer(const std::string& address) {
 absl::StatusOr<bool> BlobPeers::NeedsCopies() {
   SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> addresses, Addresses());
   if (addresses.empty()) return false;
-  std::string why;
+  std::string why = "no other server can take a second copy of a blob";
+  bool may_return = false;
   for (const std::string& address : addresses) {
     const absl::Status status = CallBlobEndpoint(TransportTo(address), "", "status").status();
     if (status.ok()) {
@@ -50,8 +51,10 @@ absl::StatusOr<bool> BlobPeers::NeedsCopies() {
       return true;
     }
     absl::StrAppend(&why, "; ", address, ": ", status.message());
+    may_return = may_return || absl::IsUnavailable(status);
   }
-  return absl::UnimplementedError("no other server can take a second copy of a blob" + why);
+  return may_return && !server_->WorksWithoutPeers() ? absl::UnavailableError(why)
+                                                     : absl::UnimplementedError(why);
 }
 
 absl::Status BlobPeers::Replicate(const BlobRef& blob, http::Cancellation* cancellation) {
@@ -66,18 +69,19 @@ absl::Status BlobPeers::Replicate(const BlobRef& blob, http::Cancellation* cance
     bool worth_waiting = false;
     for (const std::string& address : addresses) {
       const absl::StatusOr<std::string> answer = ask(address);
-      if (answer.ok() && !answer->empty()) {
-        Prefer(address);
-        return absl::OkStatus();
-      }
-      if (answer.ok()) last_answer = SystemClock().Monotonic();
       worth_waiting = worth_waiting || answer.ok() || absl::IsUnavailable(answer.status());
+      if (answer.ok()) {
+        Prefer(address);
+        if (!answer->empty()) return absl::OkStatus();
+        last_answer = SystemClock().Monotonic();
+        break;
+      }
       failure.Update(Annotate(answer.status(), "cannot store a second copy on " + address));
     }
     if (!worth_waiting || SystemClock().Monotonic() - last_answer > kLongestPeerOutage) {
       return failure;
     }
-    if (!cancellation->Sleep(absl::Milliseconds(50))) {
+    if (!cancellation->Sleep(absl::Milliseconds(failure.ok() ? 0 : 200))) {
       return absl::CancelledError("the upload was cancelled");
     }
   }

@@ -22,6 +22,7 @@ class BlobPeers {
       : server_(server), objects_(objects), closing_(closing) {}
 
   // Returns whether there are other members. kUnimplemented: none of them can take a copy.
+  // kUnavailable: none can now, but the cluster needs one of them anyway.
   absl::StatusOr<bool> NeedsCopies();
   // Returns once another member has the blob on its disk. The sweeps of the rest fetch it.
   absl::Status Replicate(const BlobRef& blob, http::Cancellation* cancellation);

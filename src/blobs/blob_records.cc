@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "api/errors.h"
 #include "api/quantity.h"
 #include "api/time.h"
@@ -21,6 +22,7 @@ constexpr char kSettingsNamespace[] = "kube-system";
 constexpr char kSettingsName[] = "skiff-blobs";
 constexpr char kSettingsKey[] = "key";
 constexpr char kSettingsFolder[] = "folder";
+constexpr char kEarlierFolders[] = "earlier-folders";
 
 const api::ResourceInfo& Secrets() { return api::ResourceOf<corev1::Secret>(); }
 
@@ -96,6 +98,8 @@ std::optional<BlobQuota> BlobRecords::QuotaOf(const std::string& name_space) con
     quota->used += std::min(size, INT64_MAX - quota->used);
     quota->sizes.insert(size);
   }
+  // Anyone may write a record first, and so pretend that the namespace has the blob already.
+  if (quota->used > quota->limit) quota->sizes.clear();
   return quota;
 }
 
@@ -122,7 +126,7 @@ absl::StatusOr<std::string> BlobRecords::CreateLease(const BlobRef& blob) {
   const MutexLock lock(&quota_mutex_);
   SKIFF_RETURN_IF_ERROR(server_->AwaitFresh());
   const std::optional<BlobQuota> quota = QuotaOf(blob.first);
-  if (quota && !Named(blob.first).all.contains(blob)) {
+  if (quota && (quota->used > quota->limit || !Named(blob.first).all.contains(blob))) {
     SKIFF_RETURN_IF_ERROR(quota->Admit(blob.first, client::BlobSize(blob.second).value_or(0)));
   }
   return StoreLease(blob);
@@ -189,7 +193,11 @@ absl::StatusOr<BlobSettings> BlobRecords::Settings() const {
     return absl::DataLossError(absl::StrCat("the Secret ", kSettingsNamespace, "/", kSettingsName,
                                             " was changed; restore it from a backup"));
   }
-  return BlobSettings{data.at(kSettingsKey), data.at(kSettingsFolder)};
+  BlobSettings settings{data.at(kSettingsKey), data.at(kSettingsFolder)};
+  if (data.contains(kEarlierFolders)) {
+    settings.earlier_folders = absl::StrSplit(data.at(kEarlierFolders), ' ', absl::SkipEmpty());
+  }
+  return settings;
 }
 
 absl::Status BlobRecords::ReplaceFolder() const {
@@ -197,7 +205,9 @@ absl::Status BlobRecords::ReplaceFolder() const {
   const api::ObjectPtr found = FindSettings();
   if (found == nullptr) return absl::OkStatus();
   auto secret = found->CopyAs<corev1::Secret>();
-  (*secret->mutable_data())[kSettingsFolder] = NewFolder();
+  auto& data = *secret->mutable_data();
+  const std::string former = std::exchange(data[kSettingsFolder], NewFolder());
+  data[kEarlierFolders].insert(0, former + " ");
   return server_->Commit(client::Write::Update(std::move(secret))).status();
 }
 

@@ -28,7 +28,7 @@ struct BlobQuota {
   std::string name;  // Of the ResourceQuota.
   int64_t limit = 0;
   int64_t used = 0;
-  std::set<int64_t> sizes;  // Of the blobs that it has.
+  std::set<int64_t> sizes;  // Of the blobs that it has; none if it is beyond the limit.
 
   // kResourceExhausted: a new blob of that size does not fit.
   absl::Status Admit(const std::string& name_space, int64_t size) const;
@@ -37,6 +37,8 @@ struct BlobQuota {
 struct BlobSettings {
   std::string key;     // From which the keys of encrypted blobs are derived.
   std::string folder;  // Of this cluster in a bucket; it ends with a slash.
+  // Of the clusters from which this one was restored. They are only read.
+  std::vector<std::string> earlier_folders = {};
 };
 
 class BlobRecords {
@@ -59,7 +61,7 @@ class BlobRecords {
 
   // Reads the Secret kube-system/skiff-blobs, which the first call in a cluster creates.
   absl::StatusOr<BlobSettings> Settings() const;
-  // Gives the cluster a new folder, if it has one.
+  // Gives the cluster a new folder, if it has one, and keeps that among the earlier ones.
   absl::Status ReplaceFolder() const;
 
  private:

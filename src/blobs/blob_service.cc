@@ -182,8 +182,10 @@ absl::Status BlobService::Store(const BlobRef& blob, StagedBlob* staged, bool re
   bool stored = false;
   if (objects_.has_bucket()) {
     // Another server's sweep may be about to delete an object that only leases name.
-    stored = records_.Named(blob.first).complete.contains(blob) &&
-             objects_.Find(blob).value_or(StoredObject()).in_bucket;
+    if (records_.Named(blob.first).complete.contains(blob)) {
+      const StoredObject found = objects_.Find(blob).value_or(StoredObject());
+      stored = found.in_bucket && found.earlier_folder.empty();
+    }
   } else if (objects_.KeepLocal(blob)) {
     // Uploading a blob again repairs one that was damaged while no process had it open.
     stored = objects_.Find(blob).value_or(StoredObject()).verified;
@@ -197,14 +199,15 @@ absl::StatusOr<std::unique_ptr<BlobReader>> BlobService::OpenAnywhere(const Blob
   absl::Status missing;
   // An object may be replaced between finding and opening it.
   for (int attempt = 0; attempt < 2; ++attempt) {
-    const absl::StatusOr<StoredObject> object = objects_.Find(blob);
+    const absl::StatusOr<StoredObject> object = objects_.Find(blob, /*remembered=*/true);
     auto reader = object.ok() ? objects_.Open(*object) : object.status();
-    if (!absl::IsNotFound(reader.status())) return reader;
+    if (!absl::IsNotFound(reader.status()) && !absl::IsDataLoss(reader.status())) return reader;
     missing = reader.status();
     if (!object.ok()) break;
   }
-  if (asks_peers && has_peers_) return peers_->Open(blob);
-  return missing;
+  if (!asks_peers || !has_peers_) return missing;
+  auto reader = peers_->Open(blob);
+  return absl::IsNotFound(reader.status()) ? missing : std::move(reader);
 }
 
 absl::StatusOr<std::unique_ptr<BlobReader>> BlobService::OpenGuarded(const BlobRef& blob,

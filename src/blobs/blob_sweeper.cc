@@ -33,7 +33,8 @@ absl::Duration BlobSweeper::Sweep() {
   const absl::Duration start = SystemClock().Monotonic();
   NamedBlobs named = parts_.records->Named("");
   const absl::Duration pause = (SystemClock().Monotonic() - start) * kSweepDutyDivisor;
-  absl::Status status = DeleteUnnamed(local, named);
+  absl::Status status = parts_.objects->FinishRestore();
+  status.Update(DeleteUnnamed(local, named));
   if (parts_.server->Leads()) {
     for (client::Write& write : named.expired) {
       const absl::Status deleted = parts_.server->Commit(std::move(write)).status();
@@ -103,7 +104,7 @@ absl::Status BlobSweeper::Rewrite(const StoredObject& object) const {
 
 absl::Status BlobSweeper::RepairBlobs() {
   BlobObjects& objects = *parts_.objects;
-  absl::Status status = objects.FinishRestore();
+  absl::Status status;
   std::set<BlobRef> local;
   for (const StoredObject& object : objects.ListLocal()) {
     local.insert(object.blob);
@@ -123,10 +124,27 @@ absl::Status BlobSweeper::RepairBlobs() {
     }
     return status;
   }
-  if (bucket_is_rewritten_ || !objects.encrypts() || !parts_.server->Leads()) return status;
-  SKIFF_ASSIGN_OR_RETURN(const std::vector<StoredObject> listed, objects.ListBucket(""));
-  for (const StoredObject& object : listed) {
-    if (object.encrypted) continue;
+  if (!bucket_is_rewritten_ && parts_.server->Leads()) status.Update(RewriteBucket());
+  return status;
+}
+
+// Encrypts plain objects, and copies what only the folder of an earlier cluster has.
+absl::Status BlobSweeper::RewriteBucket() {
+  BlobObjects& objects = *parts_.objects;
+  SKIFF_ASSIGN_OR_RETURN(std::vector<StoredObject> due, objects.ListBucket(""));
+  SKIFF_ASSIGN_OR_RETURN(const BlobSettings settings, parts_.records->Settings());
+  std::set<BlobRef> missing = parts_.records->Named("").complete;
+  for (const StoredObject& object : due) missing.erase(object.blob);
+  std::erase_if(due, [&](const auto& object) { return object.encrypted || !objects.encrypts(); });
+  for (const std::string& folder : settings.earlier_folders) {
+    if (missing.empty()) break;
+    SKIFF_ASSIGN_OR_RETURN(const std::vector<StoredObject> earlier, objects.ListBucket("", folder));
+    for (const StoredObject& object : earlier) {
+      if (missing.erase(object.blob) != 0) due.push_back(object);
+    }
+  }
+  absl::Status status;
+  for (const StoredObject& object : due) {
     const absl::Status rewritten = Rewrite(object);
     if (!absl::IsNotFound(rewritten)) status.Update(rewritten);
     bucket_changed_ = true;

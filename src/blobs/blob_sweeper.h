@@ -44,6 +44,7 @@ class BlobSweeper {
   absl::Status DeleteUnnamed(const std::vector<StoredObject>& local, const NamedBlobs& stale);
   absl::Duration Repair();
   absl::Status RepairBlobs();
+  absl::Status RewriteBucket();
   absl::Status Rewrite(const StoredObject& object) const;
   void Report(const char* action, const absl::Status& status, std::string* last) const;
 

@@ -15,6 +15,7 @@
 #include "base/read_file.h"
 #include "blobs/blob_readers.h"
 #include "blobs/file_sink.h"
+#include "client/run_data.h"
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/rootless/id_mapping.h"
@@ -71,21 +72,22 @@ absl::Status CopyMember(const ArchiveEntry& member, ArchiveReader* reader, const
 
 // All links to a file have one owner. The first layer chooses it, and other owners get a copy.
 absl::Status PlaceFileInLayer(const CachedInput& input, const std::string& target,
-                              const FileOwner& owner, bool first_layer) {
+                              const FileOwner& owner, bool first_layer,
+                              const Heartbeat& heartbeat) {
   struct stat info {};
   if (stat(input.path.c_str(), &info) != 0) return ErrnoStatus(errno, input.path);
   const bool owned = !owner || *owner == std::pair(info.st_uid, info.st_gid);
   if ((!owned && !first_layer) || link(input.path.c_str(), target.c_str()) != 0) {
     SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<BlobReader> source, ReadFile(input.path));
     SKIFF_RETURN_IF_ERROR(WriteCachedFile(
-        target, nullptr, [&](const ByteSink& sink) { return CopyBlob(source.get(), "", sink); }));
+        target, heartbeat, [&](const ByteSink& sink) { return CopyBlob(source.get(), "", sink); }));
   }
   const bool done = !owner || chown(target.c_str(), owner->first, owner->second) == 0;
   return done ? absl::OkStatus() : ErrnoStatus(errno, target);
 }
 
 absl::Status FillLayer(const CachedInput& input, const std::string& root, const std::string& path,
-                       const FileOwner& owner, bool first_layer) {
+                       const FileOwner& owner, bool first_layer, const Heartbeat& heartbeat) {
   if (mkdir(root.c_str(), 0755) != 0) return ErrnoStatus(errno, root);
   const UniqueFd fd(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.valid() || fchmod(fd.get(), 0755) != 0 ||
@@ -94,9 +96,12 @@ absl::Status FillLayer(const CachedInput& input, const std::string& root, const 
   }
   const std::string directory = input.is_tree ? path : path.substr(0, path.rfind('/'));
   SKIFF_RETURN_IF_ERROR(OpenOrCreateDirectories(fd.get(), directory, owner).status());
-  if (!input.is_tree) return PlaceFileInLayer(input, root + path, owner, first_layer);
+  if (!input.is_tree) return PlaceFileInLayer(input, root + path, owner, first_layer, heartbeat);
   SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<BlobReader> archive, ReadFile(input.path));
-  return Unpack(archive.get(), root + path, {.owner = owner}).status();
+  const auto on_progress = [&](int64_t /*at*/) {
+    return heartbeat ? heartbeat() : absl::OkStatus();
+  };
+  return Unpack(archive.get(), root + path, {.owner = owner, .on_progress = on_progress}).status();
 }
 
 // Removes the links to directories that are gone, and returns whether any remain.
@@ -161,6 +166,8 @@ absl::StatusOr<CachedInput> NodeCache::Fetch(const CacheRequest& request,
   const std::string id = request.blob.empty() ? IdOfDigest(runtime::DigestOf(request.inline_blob),
                                                            std::ssize(request.inline_blob))
                                               : request.blob;
+  // The ID comes from a Secret that a user may have written, and becomes the name of a directory.
+  if (!client::BlobSize(id)) return absl::InvalidArgumentError("the ID of its blob is malformed");
   const std::string name =
       absl::StrJoin({request.name_space, id, ShortHash(request.member), boot_}, ".");
   const std::string dir = absl::StrCat(options_.dir, "/", name);
@@ -221,20 +228,20 @@ absl::Status NodeCache::KeepFor(const CachedInput& input, const std::string& use
 }
 
 absl::StatusOr<std::string> NodeCache::Layer(const CachedInput& input, const std::string& path,
-                                             const FileOwner& owner) {
+                                             const FileOwner& owner, const Heartbeat& heartbeat) {
   const std::string dir = absl::StrCat(options_.dir, "/", *input.entry);
   const std::string layers = dir + kEntryLayers;
   const std::string key = owner ? absl::StrCat(owner->first, ":", owner->second, path) : path;
   std::string layer = absl::StrCat(layers, "/", ShortHash(key));
   if (access(layer.c_str(), F_OK) == 0) return layer;
-  SKIFF_RETURN_IF_ERROR(Exclusively(*input.entry, nullptr, [&]() -> absl::Status {
+  SKIFF_RETURN_IF_ERROR(Exclusively(*input.entry, heartbeat, [&]() -> absl::Status {
     if (access(layer.c_str(), F_OK) == 0) return absl::OkStatus();
     const std::string partial = dir + kEntryPartial;
     const bool first = ListDirectory(layers).empty();
     SKIFF_RETURN_IF_ERROR(RemoveCached(partial));
     SKIFF_RETURN_IF_ERROR(MakePrivateDirectories(layers));
     if (input.is_tree) SKIFF_RETURN_IF_ERROR(MakeSpace(input.size));
-    absl::Status status = FillLayer(input, partial, path, owner, first);
+    absl::Status status = FillLayer(input, partial, path, owner, first, heartbeat);
     if (status.ok() && rename(partial.c_str(), layer.c_str()) != 0) {
       status = ErrnoStatus(errno, layer);
     }

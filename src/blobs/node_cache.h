@@ -61,7 +61,7 @@ class NodeCache {
   static absl::Status KeepFor(const CachedInput& input, const std::string& user_dir);
   // Returns a directory that has the input at `path`, a clean absolute one, and nothing else.
   absl::StatusOr<std::string> Layer(const CachedInput& input, const std::string& path,
-                                    const FileOwner& owner);
+                                    const FileOwner& owner, const Heartbeat& heartbeat = nullptr);
 
  private:
   struct Entry {

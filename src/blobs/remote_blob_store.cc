@@ -169,7 +169,11 @@ absl::StatusOr<std::string> CallBlobEndpoint(const BlobTransport& transport,
                                              const std::string& operation,
                                              const http::HeaderList& parameters,
                                              absl::string_view body) {
-  BlobRequest request{name_space, operation == "read" ? "GET" : "POST", "", body};
+  BlobRequest request{
+      name_space, operation == "read" ? "GET" : "POST", "", body,
+      absl::Seconds(operation == "copy" || operation == "end" || operation == "named" ? 10 : 70)};
+  if (operation == "status" && name_space.empty())
+    request.timeout = absl::Seconds(5);  // Of a peer.
   client::AddQuery(kBlobOperationParameter, operation, &request.query);
   for (const auto& [name, value] : parameters) client::AddQuery(name, value, &request.query);
   absl::StatusOr<http::ClientResponse> response = transport(request);
@@ -202,20 +206,24 @@ BlobTransport TransportToServers(std::function<absl::StatusOr<BlobServers>()> se
     if (closing->cancelled()) return absl::CancelledError("the cluster is closed");
     SKIFF_ASSIGN_OR_RETURN(BlobServers known, servers());
     if (known.addresses.empty()) return absl::UnavailableError("no server is known");
-    size_t tried = connection->current;
     std::string target = kBlobRoute + call.query;
     client::AddQuery("namespace", call.name_space, &target);
-    http::ClientRequest request = client::RequestToServer(
-        known.addresses[tried % known.addresses.size()], target, std::move(known.tls));
-    request.method = call.method;
-    request.borrowed_body = call.body;
-    request.timeout = absl::Seconds(70);
-    http::Cancellation cancellation(closing);
-    auto response = connection->http.Do(std::move(request), {}, &cancellation);
-    if (!response.ok() || response->status == 503) {
+    for (size_t left = known.addresses.size();; --left) {
+      size_t tried = connection->current;
+      http::ClientRequest request = client::RequestToServer(
+          known.addresses[tried % known.addresses.size()], target, known.tls);
+      request.method = call.method;
+      request.borrowed_body = call.body;
+      request.timeout = call.timeout;
+      http::Cancellation cancellation(closing);
+      auto response = connection->http.Do(std::move(request), {}, &cancellation);
+      // Uploads under way are known only to this server, so it is kept while its endpoint answers.
+      if (response.ok() && !response->Header(kBlobCodeHeader).empty()) return response;
+      if (response.ok() && response->status == 403) return response;
       connection->current.compare_exchange_strong(tried, tried + 1);
+      const bool is_older = response.ok() && response->status == 404;
+      if (!is_older || left == 1) return response;
     }
-    return response;
   };
 }
 

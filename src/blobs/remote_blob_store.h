@@ -20,6 +20,7 @@ struct BlobRequest {
   std::string method;  // GET to read, and otherwise POST.
   std::string query;   // Encoded, with its question mark.
   absl::string_view body;
+  absl::Duration timeout;
 };
 
 // Sends one request. kUnavailable and kDeadlineExceeded are worth another attempt. kCancelled: the

@@ -34,6 +34,8 @@ class ServerAccess {
   // Returns the API addresses of the other servers; none if this is the only one. kUnimplemented:
   // there are others, but they and this one cannot reach each other.
   virtual absl::StatusOr<std::vector<std::string>> Peers() = 0;
+  // Whether the cluster goes on working while all of them are down, as it does with a datastore.
+  virtual bool WorksWithoutPeers() = 0;
   virtual absl::StatusOr<http::ClientTls> PeerTls() = 0;
 };
 

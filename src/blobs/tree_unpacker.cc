@@ -157,7 +157,9 @@ absl::StatusOr<UniqueFd> OpenOrCreateDirectories(int root, absl::string_view pat
   UniqueFd current(fcntl(root, F_DUPFD_CLOEXEC, 0));
   if (!current.valid()) return ErrnoStatus(errno, path);
   for (const absl::string_view name : absl::StrSplit(path, '/', absl::SkipEmpty())) {
-    if (name == "..") return absl::InvalidArgumentError(absl::StrCat(path, " contains \"..\""));
+    if (name == ".." || name.find('\0') != absl::string_view::npos) {
+      return absl::InvalidArgumentError(absl::StrCat(path, " contains \"..\" or a zero byte"));
+    }
     UniqueFd next = OpenOrCreateDirectory(current.get(), std::string(name), owner);
     if (!next.valid()) return ErrnoStatus(errno, path);
     current = std::move(next);

@@ -14,6 +14,12 @@ namespace {
 constexpr size_t kSha256HexDigits = 64;
 constexpr const char* kDataKindNames[] = {"file", "member", "files"};
 
+// The kubelet creates this path on the host, inside a layer.
+bool IsPlainDataPath(const std::string& path) {
+  return path.find('\0') == std::string::npos &&
+         ("/" + path + "/").find("/../") == std::string::npos;
+}
+
 std::optional<DataInput> ParseDataInput(const api::JsonValue& row) {
   const auto* const kind = absl::c_find(kDataKindNames, row.TextOf("kind"));
   if (kind == std::end(kDataKindNames)) return std::nullopt;
@@ -29,7 +35,8 @@ std::optional<DataInput> ParseDataInput(const api::JsonValue& row) {
   const bool has_source = input.job.empty()
                               ? BlobSize(input.blob).has_value()
                               : is_member && input.blob.empty() && !input.job_uid.empty();
-  if (!has_source || is_member == input.member.empty()) return std::nullopt;
+  if (!has_source || is_member == input.member.empty() || !IsPlainDataPath(input.path))
+    return std::nullopt;
   return input;
 }
 

@@ -41,6 +41,8 @@ inline constexpr char kOutputsKey[] = "outputs";
 inline constexpr char kOutputsBlobKey[] = "outputs-blob";
 inline constexpr char kLogKey[] = "log";
 inline constexpr char kLogBlobKey[] = "log-blob";
+// Is present unless the command exited with 0 by itself, and its outputs were stored.
+inline constexpr char kFailedAttemptKey[] = "failed";
 // Content up to this size stays in its Secret.
 inline constexpr int64_t kMaxInlineBytes = 16 << 10;
 

@@ -403,10 +403,12 @@ void Node::RunAction(const std::string& uid, std::function<absl::Status()> work,
                      std::function<void(absl::Status)> then, bool tears_down) {
   const PodPtr pod = Find(uid);
   pod->busy = true;
-  // A network file system or a large volume may block for long, which must not delay other pods.
-  // Neither must a teardown, which waits for RCU grace periods and for the disk.
+  // A network file system, a large volume or a large input may block for long, which must not delay
+  // other pods. Neither must a teardown, which waits for RCU grace periods and for the disk.
   const bool own_thread =
       (tears_down && pod->runtime->RunsProcesses()) ||
+      (pod->object != nullptr && pod->runtime->HasShims() &&
+       client::HasDataInputs(pod->object->meta())) ||
       (pod->object != nullptr && HasStorageVolumes(pod->object->As<corev1::Pod>().spec()));
   CountedPool& pool = own_thread                 ? slow_actions_pool_
                       : pod->runtime->HasShims() ? shim_actions_pool_

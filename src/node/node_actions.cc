@@ -434,8 +434,8 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
   RunAction(
       uid,
       [runtime, object, plan, deadline, places, references, uid, options = &options_,
-       inputs = *std::move(inputs), puller = PullerOf(*now),
-       add_plugin_devices = devices_.EditFor(uid, plan.container),
+       inputs = StagingSource{*std::move(inputs), options_.blob_cache, &running_},
+       puller = PullerOf(*now), add_plugin_devices = devices_.EditFor(uid, plan.container),
        check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
@@ -459,8 +459,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         SKIFF_RETURN_IF_ERROR(
             AssignDevices(options->devices, places.volumes_dir, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(add_plugin_devices(&*spec));
-        SKIFF_RETURN_IF_ERROR(
-            StageRunFiles(typed, places, references, inputs, options->blob_cache, &*spec));
+        SKIFF_RETURN_IF_ERROR(StageRunFiles(typed, places, references, inputs, &*spec));
         spec->limits = ShimLimitsOf(typed, *container, deadline);
         return runtime->StartContainer(uid, *spec).status();
       },

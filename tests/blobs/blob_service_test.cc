@@ -6,6 +6,7 @@
 #include <atomic>
 #include <map>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
 #include "blobs/blob_endpoint.h"
@@ -59,6 +60,7 @@ class ObjectMap final : public ServerAccess {
   absl::Time Now() override { return absl::FromUnixSeconds(seconds); }
   bool Leads() override { return true; }
   absl::StatusOr<std::vector<std::string>> Peers() override { return std::vector<std::string>(); }
+  bool WorksWithoutPeers() override { return false; }
   absl::StatusOr<http::ClientTls> PeerTls() override { return http::ClientTls(); }
 
   std::atomic<int64_t> seconds = 1'800'000'000;
@@ -74,10 +76,11 @@ struct OneServer {
   OneServer() { Restart(/*encrypts=*/false); }
   ~OneServer() { service->Stop(); }
 
-  void Restart(bool encrypts) {
+  void Restart(bool encrypts, std::unique_ptr<Bucket> bucket = nullptr) {
     if (service != nullptr) service->Stop();
     service = BlobService::Start({.data_dir = dir.path(),
                                   .server = &objects,
+                                  .bucket = std::move(bucket),
                                   .encrypts = encrypts,
                                   .sweep_period = absl::Milliseconds(5)})
                   .value();
@@ -181,6 +184,112 @@ TEST_CASE_METHOD(OneServer, "AQuotaCountsEachBlobOnceAndLeavesNothingOfARefusedO
   CHECK(Put(service.get(), std::string(500, 'y'), as_stream).ok());
   CHECK(absl::IsResourceExhausted(service->Create("b", INT64_MAX / 2, nullptr).status()));
   CHECK(absl::IsNotFound(service->Create("absent", 1, nullptr).status()));
+}
+
+TEST_CASE_METHOD(OneServer, "ARecordThatIsWrittenFirstDoesNotEvadeTheQuota") {
+  SetQuota("10");
+  const std::string content(100, 'x');
+  auto record = std::make_unique<corev1::Secret>();
+  record->mutable_metadata()->set_name("forged");
+  record->mutable_metadata()->set_namespace_("a");
+  record->set_type(client::kUploadType);
+  (*record->mutable_data())[client::kBlobKey] = IdOfDigest(runtime::DigestOf(content), 100);
+  REQUIRE(objects.Commit(client::Write::Create(std::move(record))).ok());
+  CHECK(absl::IsResourceExhausted(Put(service.get(), content).status()));
+  CHECK(absl::IsResourceExhausted(Put(service.get(), content, /*as_stream=*/true).status()));
+}
+
+TEST_CASE_METHOD(OneServer, "IdsAndPathsFromObjectsDoNotLeadOutOfTheCache") {
+  const TempDir node;
+  NodeCache cache({.dir = node.path() + "/cache", .store = service});
+  const LeasedBlob blob = Put(service.get(), "data").value();
+  const CachedInput input = cache.Fetch({"a", blob.id}, nullptr).value();
+  const std::string existing = input.entry->substr(2);
+  CHECK(
+      absl::IsInvalidArgument(cache.Fetch({"a", existing + "/../a." + blob.id}, nullptr).status()));
+  for (const std::string& path : {std::string("/../../x/y"), std::string("/..\0/x/y", 8)}) {
+    CHECK(absl::IsInvalidArgument(cache.Layer(input, path, std::nullopt).status()));
+    metav1::ObjectMeta pod;
+    (*pod.mutable_annotations())[client::kRunDataAnnotation] =
+        client::EncodeDataInputs({{.path = path, .blob = blob.id}});
+    CHECK(absl::IsInvalidArgument(client::DataInputsOf(pod).status()));
+  }
+}
+
+class BucketInMemory final : public Bucket {
+ public:
+  struct Contents {
+    Mutex mutex;
+    std::map<std::string, std::string> objects;
+
+    size_t Count() {
+      const MutexLock lock(&mutex);
+      return objects.size();
+    }
+  };
+
+  explicit BucketInMemory(Contents* contents) : contents_(contents) {}
+
+  absl::Status Put(const std::string& key, int fd, int64_t size,
+                   http::Cancellation* /*cancellation*/) override {
+    std::string content(static_cast<size_t>(size), '\0');
+    if (pread(fd, content.data(), content.size(), 0) != size) return absl::DataLossError("short");
+    const MutexLock lock(&contents_->mutex);
+    contents_->objects[key] = content;
+    return absl::OkStatus();
+  }
+  absl::StatusOr<std::string> Read(const std::string& key, int64_t offset, size_t bytes,
+                                   http::Cancellation* /*cancellation*/) override {
+    const MutexLock lock(&contents_->mutex);
+    if (!contents_->objects.contains(key)) return absl::NotFoundError(key);
+    return contents_->objects[key].substr(static_cast<size_t>(offset), bytes);
+  }
+  absl::StatusOr<std::vector<BucketObject>> List(const std::string& prefix,
+                                                 http::Cancellation* /*cancellation*/) override {
+    const MutexLock lock(&contents_->mutex);
+    std::vector<BucketObject> listed;
+    for (const auto& [key, content] : contents_->objects) {
+      if (key.starts_with(prefix)) listed.push_back({key, absl::UnixEpoch()});
+    }
+    return listed;
+  }
+  absl::Status Remove(const std::string& key, http::Cancellation* /*cancellation*/) override {
+    const MutexLock lock(&contents_->mutex);
+    contents_->objects.erase(key);
+    return absl::OkStatus();
+  }
+  absl::Status AbortUploadsBefore(const std::string& /*prefix*/, absl::Time /*time*/,
+                                  http::Cancellation* /*cancellation*/) override {
+    return absl::OkStatus();
+  }
+
+ private:
+  Contents* const contents_;
+};
+
+TEST_CASE_METHOD(OneServer, "ARestoredClusterCopiesItsBlobsAndDeletesNoneOfTheOriginal") {
+  BucketInMemory::Contents bucket;
+  const absl::Cleanup stop = [this] { service->Stop(); };
+  Restart(/*encrypts=*/false, std::make_unique<BucketInMemory>(&bucket));
+  const LeasedBlob saved = Put(service.get(), "in the snapshot").value();
+  const LeasedBlob later = Put(service.get(), "stored after the snapshot").value();
+  auto record = std::make_unique<corev1::Secret>();
+  record->mutable_metadata()->set_name("upload");
+  record->mutable_metadata()->set_namespace_("a");
+  record->set_type(client::kUploadType);
+  (*record->mutable_data())[client::kBlobKey] = saved.id;
+  const api::ObjectPtr upload = objects.Commit(client::Write::Create(std::move(record))).value();
+  service->Stop();
+  for (const LeasedBlob& blob : {saved, later})
+    REQUIRE(BlobRecords(&objects).DeleteLease("a", blob.lease).ok());
+
+  REQUIRE(MarkRestored(dir.path()).ok());
+  Restart(/*encrypts=*/false, std::make_unique<BucketInMemory>(&bucket));
+  CHECK(ContentOf(service->Open("a", saved.id, nullptr).value().get()) == "in the snapshot");
+  REQUIRE(Eventually([&] { return bucket.Count() == 3; }));
+  REQUIRE(objects.Commit(client::Write::Delete(*upload)).ok());
+  CHECK(Eventually([&] { return bucket.Count() == 2; }));
+  CHECK(service->Open("a", later.id, nullptr).ok());
 }
 
 TEST_CASE_METHOD(OneServer, "TurningEncryptionOnRewritesBlobs") {

@@ -5,9 +5,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "api/errors.h"
+#include "api/storage.h"
 #include "api/validation/addresses.h"
 #include "apiserver/admission/run_output_check.h"
 #include "apiserver/auth/node_identity.h"
+#include "client/run_data.h"
+#include "client/run_protocol.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "k8s.io/api/authentication/v1/generated.pb.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
@@ -146,6 +149,14 @@ class NodeWriteCheck {
         request_.find(*request_.resource, request_.name_space, request_.name);
     if (!RunsPod(pod)) return "can only modify pods with spec.nodeName set to itself";
     if (removes) return "";
+    // These decide which blobs and Secrets the node may read and create.
+    for (const char* key : {client::kRunDataAnnotation, client::kRunInputsAnnotation,
+                            client::kRunOutputsAnnotation}) {
+      if (api::AnnotationValue(pod->meta(), key) ==
+          api::AnnotationValue(*api::MetaOf(*object), key))
+        continue;
+      return absl::StrCat("cannot update the annotation ", key, " through pod status");
+    }
     const std::string label = ForbiddenLabelChange(pod->meta(), *api::MetaOf(*object),
                                                    [](absl::string_view) { return false; });
     return label.empty() ? "" : "cannot update labels through pod status";

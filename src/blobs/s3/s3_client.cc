@@ -195,11 +195,18 @@ http::ClientRequest S3Connection::Signed(const S3Request& call, const Signer& si
                                     scope, ", SignedHeaders=", names, ", Signature=", signature));
   if (!call.range.empty()) request.headers.emplace_back("Range", call.range);
   request.borrowed_body = call.body;
+  request.timeout = call.timeout;
   // The upload counts as a stall, so it gets a second for each 16 KiB.
   request.stall_timeout =
       patience_.stall_timeout + absl::Seconds(static_cast<int64_t>(call.body.size() >> 14));
   request.max_body_bytes = 64 << 20;
   return request;
+}
+
+void S3Client::SendRegardless(S3Request request) {
+  request.timeout = absl::Seconds(2);
+  std::string signed_by;
+  connection_->Send(request, &signed_by, nullptr).IgnoreError();
 }
 
 }  // namespace skiff::blobs

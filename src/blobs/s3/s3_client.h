@@ -26,6 +26,7 @@ struct S3Request {
   absl::string_view body;
   std::string range;   // The Range header. Every request for an object's content has one.
   std::string result;  // The root element of a successful response, if it has a document.
+  absl::Duration timeout = absl::InfiniteDuration();
 };
 
 // How long a request is tried. The delays between 8 attempts add up to 16 seconds.
@@ -80,6 +81,9 @@ class S3Client {
   // Returns a successful response. The errors are those of S3Error and of http::Client, except
   // that a timeout is kUnavailable.
   absl::StatusOr<http::ClientResponse> Call(const S3Request& request);
+  bool cancelled() const { return cancellation_.cancelled(); }
+  // Makes one short attempt even if the client is cancelled, for a clean-up.
+  void SendRegardless(S3Request request);
 
  private:
   S3Connection* const connection_;

@@ -94,7 +94,12 @@ absl::Status PutS3Object(S3Client& client, const std::string& key,
                          const runtime::ByteSource& content, size_t part_bytes) {
   std::string upload;
   absl::Status status = UploadS3Parts(client, key, content, part_bytes, &upload);
-  if (!status.ok() && !upload.empty()) AbortS3Upload(client, key, upload).IgnoreError();
+  if (status.ok() || upload.empty()) return status;
+  if (client.cancelled()) {
+    client.SendRegardless({.method = "DELETE", .key = key, .query = {{"uploadId", upload}}});
+  } else {
+    AbortS3Upload(client, key, upload).IgnoreError();
+  }
   return status;
 }
 

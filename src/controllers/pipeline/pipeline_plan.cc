@@ -50,7 +50,8 @@ client::FailureCause CauseOfFailedSource(const PipelineSource& source) {
   return cause;
 }
 
-// Returns the entry with the outputs of the source's last attempt.
+// Returns the entry with the outputs of the source's last attempt that succeeded. A node that was
+// cut off may store those of a failed one later.
 std::optional<std::pair<std::string, std::string>> OutputsOfSource(const PipelineSource& source) {
   const corev1::Secret* last = nullptr;
   int64_t last_ended = 0;
@@ -58,6 +59,7 @@ std::optional<std::pair<std::string, std::string>> OutputsOfSource(const Pipelin
     const auto& secret = object->As<corev1::Secret>();
     int64_t ended = 0;
     if (secret.type() != client::kRunOutputType ||
+        secret.data().contains(client::kFailedAttemptKey) ||
         !absl::SimpleAtoi(api::AnnotationValue(object->meta(), client::kRunEndedAnnotation),
                           &ended)) {
       continue;

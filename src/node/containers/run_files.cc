@@ -40,6 +40,13 @@ absl::StatusOr<std::vector<client::BundleEntry>> ReadRunInputs(const corev1::Pod
   return client::DecodeBundle(bundle);
 }
 
+// The kubelet tries again after any error but kFailedPrecondition.
+absl::Status StagingError(const absl::Status& cause, bool has_data) {
+  const std::string message = absl::StrCat("cannot stage the inputs: ", cause.message());
+  const bool is_final = has_data && (absl::IsDataLoss(cause) || absl::IsResourceExhausted(cause));
+  return is_final ? absl::FailedPreconditionError(message) : absl::UnavailableError(message);
+}
+
 // The container's user reads the staged files through a descriptor; their parent directory is
 // private.
 class InputStager {
@@ -65,13 +72,19 @@ class InputStager {
     return absl::OkStatus();
   }
 
-  absl::Status AddFetched(const FetchedInput& fetched, blobs::NodeCache* cache) {
+  absl::Status AddFetched(const FetchedInput& fetched, const StagingSource& source) {
     const blobs::CachedInput& cached = fetched.cached;
     SKIFF_ASSIGN_OR_RETURN(const auto content, blobs::ReadFile(cached.path));
     if (fetched.input.kind == client::DataInput::Kind::kFiles) return AddArchived(content.get());
+    const auto heartbeat = [running = source.running] {
+      return *running ? absl::OkStatus() : absl::CancelledError("the node is stopping");
+    };
     const auto copy = [&](const blobs::ByteSink& sink) {
       SKIFF_RETURN_IF_ERROR(blobs::CheckSpace(files_->dir, cached.size));
-      return blobs::CopyBlob(content.get(), "", sink);
+      return blobs::CopyBlob(content.get(), "", [&](absl::string_view data) {
+        SKIFF_RETURN_IF_ERROR(heartbeat());
+        return sink(data);
+      });
     };
     // Through /proc, a command could open the file of its standard input for writing.
     if (fetched.input.path.empty()) return AddFile("", copy);
@@ -84,8 +97,10 @@ class InputStager {
       SKIFF_RETURN_IF_ERROR(Write(large.staged, copy));
     }
     if (fetched.input.shared && cached.size >= kSmallestLayerBytes) {
-      large.make_layer = [cache, cached](const std::string& path, const blobs::FileOwner& owner) {
-        return cache->Layer(cached, path, owner);
+      large.make_layer = [cache = source.cache, cached, heartbeat](const std::string& path,
+                                                                   const blobs::FileOwner& owner) {
+        const absl::StatusOr<std::string> layer = cache->Layer(cached, path, owner, heartbeat);
+        return layer.ok() ? layer : StagingError(layer.status(), /*has_data=*/true);
       };
     }
     return blobs::NodeCache::KeepFor(cached, files_->dir);
@@ -123,15 +138,16 @@ class InputStager {
 };
 
 absl::Status WriteStagedInputs(const std::vector<client::BundleEntry>& inputs,
-                               const FetchedInputs& fetched, blobs::NodeCache* cache,
-                               runtime::ContainerFiles* files) {
+                               const StagingSource& source, runtime::ContainerFiles* files) {
   InputStager stager(files);
   SKIFF_RETURN_IF_ERROR(stager.MakeDirectory());
   for (const client::BundleEntry& input : inputs) {
     SKIFF_RETURN_IF_ERROR(stager.AddFile(
         input.path, [&](const blobs::ByteSink& sink) { return sink(input.content); }));
   }
-  for (const FetchedInput& each : fetched) SKIFF_RETURN_IF_ERROR(stager.AddFetched(each, cache));
+  for (const FetchedInput& each : source.fetched) {
+    SKIFF_RETURN_IF_ERROR(stager.AddFetched(each, source));
+  }
   return absl::OkStatus();
 }
 
@@ -150,8 +166,8 @@ std::vector<std::string> WithRunInputs(const corev1::Pod& pod,
 std::string RunFilesDir(const PodPlaces& places) { return places.volumes_dir + "/..run"; }
 
 absl::Status StageRunFiles(const corev1::Pod& pod, const PodPlaces& places,
-                           const References& references, const FetchedInputs& fetched,
-                           blobs::NodeCache* cache, runtime::ContainerSpec* spec) {
+                           const References& references, const StagingSource& source,
+                           runtime::ContainerSpec* spec) {
   const bool has_data = client::HasDataInputs(pod.metadata());
   if ((!client::IsRunPod(pod.metadata()) && !has_data) || places.volumes_dir.empty() ||
       spec->name != pod.spec().containers(0).name()) {
@@ -175,12 +191,8 @@ absl::Status StageRunFiles(const corev1::Pod& pod, const PodPlaces& places,
   spec->files.dir = RunFilesDir(places);
   spec->files.outputs = *outputs;
   absl::Status written = MakeVolumesDir(places.volumes_dir);
-  if (written.ok()) written = WriteStagedInputs(*inputs, fetched, cache, &spec->files);
-  if (written.ok()) return written;
-  const std::string message = absl::StrCat("cannot stage the inputs: ", written.message());
-  const bool is_final =
-      has_data && (absl::IsDataLoss(written) || absl::IsResourceExhausted(written));
-  return is_final ? absl::FailedPreconditionError(message) : absl::UnavailableError(message);
+  if (written.ok()) written = WriteStagedInputs(*inputs, source, &spec->files);
+  return written.ok() ? written : StagingError(written, has_data);
 }
 
 }  // namespace skiff::node

@@ -16,10 +16,16 @@ std::vector<std::string> WithRunInputs(const corev1::Pod& pod, std::vector<std::
 // Returns runtime::ContainerFiles::dir.
 std::string RunFilesDir(const PodPlaces& places);
 
-// Writes the inputs into the pod's volumes directory, and sets `spec->files`. `cache` is that of
-// `fetched`. Blocks. kFailedPrecondition: the container can never start.
+struct StagingSource {
+  FetchedInputs fetched;
+  blobs::NodeCache* cache;           // That of `fetched`.
+  const std::atomic<bool>* running;  // A long copy ends when the node stops.
+};
+
+// Writes the inputs into the pod's volumes directory, and sets `spec->files`. Blocks.
+// kFailedPrecondition: the container can never start.
 absl::Status StageRunFiles(const corev1::Pod& pod, const PodPlaces& places,
-                           const References& references, const FetchedInputs& fetched,
-                           blobs::NodeCache* cache, runtime::ContainerSpec* spec);
+                           const References& references, const StagingSource& source,
+                           runtime::ContainerSpec* spec);
 
 }  // namespace skiff::node

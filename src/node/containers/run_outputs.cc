@@ -1,5 +1,6 @@
 #include "node/containers/run_outputs.h"
 
+#include <atomic>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -24,6 +25,10 @@ bool HasRunOutputs(const metav1::ObjectMeta& pod) {
   return pod.annotations().contains(client::kRunOutputsAnnotation);
 }
 
+bool IsDeleted(const PodRecord& pod) {
+  return pod.object == nullptr || pod.gone || pod.object->meta().has_deletion_timestamp();
+}
+
 // Collects the results of one pod, and creates their Secrets one after another.
 class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
  public:
@@ -37,9 +42,22 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
     source_.log_path =
         absl::StrCat(places.log_dir, "/", name, "/", source_.container.attempt, ".log");
     if (node.options.blob_cache != nullptr) source_.store = node.options.blob_cache->store();
-    source_.heartbeat = [running = &node.running] {
-      return *running ? absl::OkStatus() : absl::CancelledError("the node is stopping");
+    source_.heartbeat = [this] {
+      if (abandoned_) return absl::CancelledError("the pod was deleted");
+      return node_.running ? absl::OkStatus() : absl::CancelledError("the node is stopping");
     };
+  }
+
+  // Ends a transfer that goes on for long after the pod was deleted.
+  void WatchDeletion(int checks_while_deleted) {
+    node_.loop->PostAfter(kOutputRetry, [weak = weak_from_this(), checks_while_deleted] {
+      const auto self = weak.lock();
+      const PodRecordPtr pod = self == nullptr ? nullptr : self->Pod();
+      if (pod == nullptr) return;
+      const int checks = checks_while_deleted + (IsDeleted(*pod) ? 1 : 0);
+      self->abandoned_ = checks > kOutputTriesOfDeletedPod;
+      if (!self->abandoned_) self->WatchDeletion(checks);
+    });
   }
 
   void Collect() {
@@ -106,10 +124,10 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
   PodRecordPtr Pod() const { return *alive_ && node_.running ? node_.Find(uid_) : nullptr; }
 
   bool IsFinal(const PodRecord& pod, const absl::Status& status) const {
-    const bool deleted = pod.object == nullptr || pod.object->meta().has_deletion_timestamp();
     const bool is_outage = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
     return absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status) ||
-           absl::IsNotFound(status) || (deleted && failures_ >= kOutputTriesOfDeletedPod) ||
+           absl::IsNotFound(status) || abandoned_ ||
+           (IsDeleted(pod) && failures_ >= kOutputTriesOfDeletedPod) ||
            (!HasRunOutputs(source_.pod->meta()) && !is_outage && failures_ >= kLogTries);
   }
 
@@ -148,8 +166,7 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
     pod.memory.outputs_done = true;
     if (HasRunOutputs(source_.pod->meta()))
       pod.memory.output_error = std::string(outputs.message());
-    if (!log.ok() && pod.memory.output_error.empty() && pod.object != nullptr &&
-        !pod.object->meta().has_deletion_timestamp()) {
+    if (!log.ok() && pod.memory.output_error.empty() && !IsDeleted(pod)) {
       node_.RecordEvent(pod, "Warning", "FailedToStoreLog",
                         absl::StrCat("The log will be deleted with the pod: ", log.message()));
     }
@@ -171,6 +188,7 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
   size_t stored_ = 0;
   int failures_ = 0;
   int log_failures_ = 0;
+  std::atomic<bool> abandoned_ = false;
 };
 
 }  // namespace
@@ -198,7 +216,9 @@ bool MustReportRunStart(const PodRecord& pod) {
 }
 
 void StoreRunOutputs(const NodeContext& node, const std::string& uid) {
-  std::make_shared<OutputUpload>(node, uid, *node.Find(uid))->Collect();
+  const auto upload = std::make_shared<OutputUpload>(node, uid, *node.Find(uid));
+  upload->WatchDeletion(0);
+  upload->Collect();
 }
 
 }  // namespace skiff::node

@@ -25,6 +25,14 @@ constexpr char kInterruptedOutput[] = "the command was interrupted when its node
 using SecretData = std::map<std::string, std::string>;
 using Produce = absl::FunctionRef<absl::Status(const blobs::ByteSink&)>;
 
+// Whether another attempt to store the outputs would end the same way: a quota, a full disk, or a
+// bucket that denies the request.
+bool IsRefusal(const absl::Status& status) {
+  return !status.ok() && !absl::IsUnavailable(status) && !absl::IsAborted(status) &&
+         !absl::IsCancelled(status) && !absl::IsUnauthenticated(status) &&
+         !absl::IsDeadlineExceeded(status) && !absl::IsUnimplemented(status);
+}
+
 absl::Status EncodeLogFile(int fd, blobs::LogEncoder* encoder) {
   std::string pending;
   while (true) {
@@ -60,12 +68,16 @@ class ResultCollector {
     }
     results_.secrets.resize(1);
     if (!source_.pod->meta().annotations().contains(client::kRunDataAnnotation)) {
-      SKIFF_RETURN_IF_ERROR(AddBundle());
+      SKIFF_RETURN_IF_ERROR(AddBundle(""));
       return std::move(results_);
     }
     if (!paths_.empty()) {
       const absl::Status added = AddArchive();
-      SKIFF_RETURN_IF_ERROR(absl::IsUnimplemented(added) ? AddBundle() : added);
+      SKIFF_RETURN_IF_ERROR(absl::IsUnimplemented(added) ? AddBundle(added.message()) : added);
+    }
+    if (source_.container.exit_code != 0 || !results_.outputs.ok() ||
+        source_.container.stop_cause != runtime::StopCause::kNone) {
+      results_.secrets[0][client::kFailedAttemptKey] = "true";
     }
     results_.log = Store(
         client::kLogKey, client::kLogBlobKey, [] { return blobs::kUnknownSize; },
@@ -147,7 +159,7 @@ class ResultCollector {
           return WasInterrupted() ? PackErrors(kInterruptedOutput, &writer)
                                   : blobs::PackOutputs(files, outputs, &writer);
         });
-    if (absl::IsResourceExhausted(stored) || absl::IsPermissionDenied(stored)) {
+    if (IsRefusal(stored)) {
       results_.outputs = std::exchange(stored, absl::OkStatus());
       results_.secrets[0][client::kOutputsKey] = PackSmallFiles(files, outputs);
     }
@@ -191,8 +203,9 @@ class ResultCollector {
     return absl::OkStatus();
   }
 
-  // For an older client, or a cluster that stores no blobs.
-  absl::Status AddBundle() {
+  // For a cluster that stores no blobs, and why; or else for an older client, which expects the Job
+  // to succeed even if an output is beyond the limits.
+  absl::Status AddBundle(absl::string_view no_blobs) {
     std::vector<client::BundleEntry> entries;
     if (WasInterrupted()) {
       for (const std::string& path : paths_) {
@@ -203,6 +216,10 @@ class ResultCollector {
                              runtime::ReadOutputs(source_.files_dir, paths_, client::kMaxRunBytes,
                                                   client::kMaxRunFiles));
       for (runtime::OutputFile& file : files) {
+        if (file.over_limit && !no_blobs.empty()) {
+          results_.outputs = absl::ResourceExhaustedError(
+              absl::StrCat(file.path, ": ", file.error, " (", no_blobs, ")"));
+        }
         entries.push_back({std::move(file.path), std::move(file.content), std::move(file.error)});
       }
     }

@@ -170,7 +170,7 @@ absl::Status PublishBackupBlobs(const std::string& staging, const std::string& d
     }
   }
   SKIFF_RETURN_IF_ERROR(listed);
-  return WriteBlobFile(data_dir + blobs::kRestoredMarker, BackupTextSource(""));
+  return blobs::MarkRestored(data_dir);
 }
 
 }  // namespace skiff::operations

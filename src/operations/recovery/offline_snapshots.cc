@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/host_call.h"
 #include "base/status.h"
+#include "blobs/backup_access.h"
 #include "datadir/home.h"
 #include "datadir/store_path.h"
 #include "operations/recovery/stopped_data_dir.h"
@@ -70,6 +71,8 @@ absl::StatusOr<SnapshotInfo> Cluster::RestoreSnapshot(const std::string& path,
   // With a new origin, the restored cluster does not prune the backups of the former one.
   const std::string origin = operations::BackupOriginFileOf(data_dir);
   if (unlink(origin.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, origin);
+  // Nor does it delete that one's blobs in a bucket.
+  SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return blobs::MarkRestored(data_dir); }));
   if (member) {
     SKIFF_ASSIGN_OR_RETURN(
         identity, server::IdentifyMember(*member, data_dir, SystemClock().Now(), Logger()));

@@ -68,7 +68,8 @@ class OutputReader {
     if (!cut_short_) return absl::OkStatus();
     files_.push_back({shown, "",
                       absl::StrCat("it is incomplete: the outputs have more than ", max_files_,
-                                   " files and directories, or 1 MiB of names")});
+                                   " files and directories, or 1 MiB of names"),
+                      /*over_limit=*/true});
     return absl::OkStatus();
   }
 
@@ -117,8 +118,11 @@ class OutputReader {
 
   absl::Status ReadContent(int node, int64_t size, const std::string& shown) {
     if (size > max_bytes_ - bytes_) {
-      return Reject(shown, absl::StrCat("its ", size, " bytes take the outputs beyond ",
-                                        max_bytes_ >> 20, " MiB; write large files to a volume"));
+      files_.push_back({shown, "",
+                        absl::StrCat("its ", size, " bytes take the outputs beyond ",
+                                     max_bytes_ >> 20, " MiB; write large files to a volume"),
+                        /*over_limit=*/true});
+      return absl::OkStatus();
     }
     const UniqueFd file(
         open(absl::StrCat("/proc/self/fd/", node).c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));

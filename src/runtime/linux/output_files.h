@@ -36,7 +36,8 @@ absl::Status CheckOutputsSurvived(const std::string& files_dir);
 struct OutputFile {
   std::string path;  // As it was asked for; for a file in a directory, with the rest appended.
   std::string content;
-  std::string error;  // If not empty, why it was not read.
+  std::string error;        // If not empty, why it was not read.
+  bool over_limit = false;  // That was `max_bytes` or `max_files`.
 };
 // Returns each of `paths` that is a file, and every file below those that are directories, in a
 // fixed order. Call before the pod is stopped. An error is the node's own, and worth a retry.

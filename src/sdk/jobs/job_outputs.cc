@@ -28,6 +28,9 @@ bool MayBeOfLastAttempt(const api::Object& secret, const JobResult& result) {
   const auto pod = secret.meta().annotations().find(client::kRunPodAnnotation);
   if (pod == secret.meta().annotations().end()) return false;
   if (const ContainerResult* last = LastContainerOf(result)) return last->pod == pod->second;
+  if (result.succeeded && secret.As<corev1::Secret>().data().contains(client::kFailedAttemptKey)) {
+    return false;
+  }
   return absl::c_none_of(result.containers,
                          [&](const ContainerResult& each) { return each.pod == pod->second; });
 }

@@ -26,6 +26,7 @@ class PlaneAccess final : public blobs::ServerAccess {
   absl::Time Now() override { return base_.loops.front()->clock().Now(); }
   bool Leads() override { return plane_.single()->leads(); }
   absl::StatusOr<std::vector<std::string>> Peers() override;
+  bool WorksWithoutPeers() override { return base_.settings.datastore() != nullptr; }
   absl::StatusOr<http::ClientTls> PeerTls() override;
 
  private:

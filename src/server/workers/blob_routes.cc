@@ -90,7 +90,7 @@ void BlobRoutes::Run(blobs::BlobCaller caller, std::string name_space,
       exchange->Send(std::move(response));
     });
   };
-  if (pool_.TryRun(&work)) return;
+  if ((caller == blobs::BlobCaller::kMember ? member_pool_ : pool_).TryRun(&work)) return;
   exchange->Send(
       blobs::BlobEndpoint::ResponseOf(absl::UnavailableError("the server cannot start a thread")));
 }

@@ -40,6 +40,8 @@ class BlobRoutes final : public apiserver::http::ExtraRoutes {
   Gate gate_;
   std::unique_ptr<blobs::BlobEndpoint> endpoint_;
   ElasticPool pool_{32};
+  // The requests of others wait for members, so two members must not wait for each other's threads.
+  ElasticPool member_pool_{32};
 };
 
 }  // namespace skiff::server
