@@ -315,6 +315,8 @@ static void start(char** args, char* answer, size_t size) {
     pid = spawn(args, path, ways, answer, size);
   }
   if (pid > 0) {
+    /* A long copy of the inputs is no part of the running time. */
+    if (now_ns() - started > 1000000000) started = now_ns();
     take_over(c, ways);
     c->pid = pid;
     begin_limits(&c->limits, args[10], args[1], c->attempt, started);
