@@ -11,13 +11,15 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "client/run_data.h"
+#include "client/run_protocol.h"
+#include "sdk/files/input_source.h"
 
 namespace skiff::sdk {
 namespace {
 
-constexpr size_t kMaxSharedInMemoryBytes = 1 << 20;
-// A stream cannot be read again, so one that fits a cluster without blobs is read whole first.
-constexpr size_t kMaxSharedStreamBytes = 32 << 20;
+// Up to this size an input goes with each Job, as with `run`: that works on every node and with
+// every role, and gives the Job a copy in place of an overlay layer.
+constexpr size_t kMaxSharedInMemoryBytes = client::kMaxRunBytes;
 constexpr absl::Duration kSharedUploadTtl = absl::Hours(7 * 24);
 constexpr absl::Duration kSharedUploadRenewal = absl::Hours(1);
 
@@ -61,6 +63,11 @@ absl::StatusOr<Input> SharedInputs::Share(Cluster* cluster, Input input,
   const bool is_large =
       input.kind == Input::Kind::kBytes && input.text.size() > kMaxSharedInMemoryBytes;
   if (!is_large && input.kind != Input::Kind::kPath) return input;
+  if (input.kind == Input::Kind::kPath) {
+    const absl::StatusOr<InputSource> source = InputSource::Open(input);
+    SKIFF_RETURN_IF_ERROR(Annotate(source.status(), "cannot read an input"));
+    if (source->IsAtMost(kMaxSharedInMemoryBytes)) return input;
+  }
   // A Job with an upload needs the right to read Secrets, which one with plain inputs does not.
   if (absl::IsPermissionDenied(cluster->ListUploads(options.name_space).status())) return input;
   absl::StatusOr<Input> stored = Store(cluster, input, options);
@@ -72,7 +79,7 @@ absl::StatusOr<Input> SharedInputs::ShareStream(Cluster* cluster, const ReadCall
                                                 const UploadOptions& options) {
   std::string head;
   std::string piece(256 << 10, '\0');
-  while (head.size() <= kMaxSharedStreamBytes) {
+  while (head.size() <= kMaxSharedInMemoryBytes) {
     SKIFF_ASSIGN_OR_RETURN(const size_t count, read(piece.data(), piece.size()));
     if (count == 0) return Share(cluster, Input::Bytes(std::move(head)), options);
     head.append(piece, 0, count);

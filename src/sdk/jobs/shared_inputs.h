@@ -1,5 +1,5 @@
-// The inputs that all Jobs of a map get. Each is read once: a small file is kept in memory, and a
-// large one or a tree becomes an upload.
+// The inputs that all Jobs of a map get. A file of up to 32 MiB is kept in memory, a tree of that
+// size is read for each Job, and anything larger becomes an upload.
 //
 // Threads: one at a time. The calls block, and all get the same cluster.
 #pragma once
