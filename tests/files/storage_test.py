@@ -67,7 +67,7 @@ class StorageTest(FileCase):
         data = os.urandom(6 << 20)
         server.host.sh(f"nft 'add table ip down; add chain ip down out {{ type filter hook output "
                        f"priority 0; tcp dport {bucket.s3.server_port} reject with tcp reset; }}'")
-        with self.assertRaisesRegex(skiff.UnavailableError, bucket.endpoint):
+        with self.assertRaisesRegex(skiff.UnavailableError, f"S3 bucket.*{bucket.endpoint}"):
             cluster.upload(data, name="data")
         self.assertEqual(cluster.list_uploads(), [])
         # A Job whose files fit into Secrets does not depend on the bucket.

@@ -43,22 +43,26 @@ class S3Bucket final : public Bucket {
     const auto bytes = static_cast<size_t>(size);
     const size_t part_bytes = std::max(connection_.config().part_bytes, bytes / kMostS3Parts + 1);
     S3Client client(&connection_, cancellation);
-    return PutS3Object(client, prefix_ + key, content, std::min(part_bytes, bytes + 1));
+    return Annotate(PutS3Object(client, prefix_ + key, content, std::min(part_bytes, bytes + 1)),
+                    "cannot write to the S3 bucket");
   }
 
   absl::StatusOr<std::string> Read(const std::string& key, int64_t offset, size_t bytes,
                                    http::Cancellation* cancellation) override {
     if (bytes == 0) return "";
     S3Client client(&connection_, cancellation);
-    return ReadS3Object(client, prefix_ + key, offset, bytes);
+    auto range = ReadS3Object(client, prefix_ + key, offset, bytes);
+    SKIFF_RETURN_IF_ERROR(Annotate(range.status(), "cannot read from the S3 bucket"));
+    return range;
   }
 
   absl::StatusOr<std::vector<BucketObject>> List(const std::string& prefix,
                                                  http::Cancellation* cancellation) override {
     S3Client client(&connection_, cancellation);
-    SKIFF_ASSIGN_OR_RETURN(const auto entries, ListS3Objects(client, prefix_ + prefix));
+    const auto entries = ListS3Objects(client, prefix_ + prefix);
+    SKIFF_RETURN_IF_ERROR(Annotate(entries.status(), "cannot list the S3 bucket"));
     std::vector<BucketObject> objects;
-    for (const S3Entry& entry : entries) {
+    for (const S3Entry& entry : *entries) {
       if (entry.key.ends_with('/')) continue;  // Some servers list folders as objects.
       if (!entry.time) {
         return absl::UnimplementedError("the S3 server lists no LastModified for " + entry.key);

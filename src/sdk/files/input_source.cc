@@ -125,6 +125,8 @@ absl::StatusOr<blobs::LeasedBlob> StoreBlob(
     if (!absl::IsAborted(blob.status()) || size == blobs::kUnknownSize) break;
     blob = attempt();
   }
+  // To a caller, kAborted would mean a conflict between two writes.
+  if (absl::IsAborted(blob.status())) return absl::UnavailableError(blob.status().message());
   return blob;
 }
 
