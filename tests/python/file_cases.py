@@ -224,3 +224,6 @@ class FileCases:
             self.client.sandbox(IMAGE, files={"a": b"bytes"})
         with self.assertRaisesRegex(skiff.InvalidError, "namespace"):
             self.client.sandbox(IMAGE, files=files, namespace="kube-public")
+        files["/tree"].delete()
+        with self.assertRaises(skiff.NotFoundError):
+            self.client.sandbox(IMAGE, files=files)

@@ -46,15 +46,17 @@ class SandboxOptions(TypedDict, total=False):
     files: Mapping[str, UploadInfo] | None
 
 
-def _uploads(files: Mapping[str, UploadInfo]) -> Object:
+def _uploads(client: Client, files: Mapping[str, UploadInfo]) -> Object:
     for path, upload in files.items():
         if not isinstance(upload, UploadInfo):
             raise TypeError(f"files[{path!r}]: want an upload, not {type(upload).__name__}; use "
                             "`upload` first, or the sandbox's write_file or copy_in")
-    return {os.fspath(path): upload._json() for path, upload in files.items()}
+    # The pod names only the content, so a deleted upload is noticed here.
+    return {os.fspath(path): client.find_upload(upload.name, upload.namespace)._json()
+            for path, upload in files.items()}
 
 
-def _encode(given: SandboxOptions, namespace: str) -> bytes:
+def _encode(client: Client, given: SandboxOptions, namespace: str) -> bytes:
     if unknown := given.keys() - SandboxOptions.__annotations__.keys():
         raise TypeError(f"sandbox() got an unexpected keyword argument {min(unknown)!r}")
     return options(
@@ -64,7 +66,7 @@ def _encode(given: SandboxOptions, namespace: str) -> bytes:
         disk=given.get("disk"), pids=(given["pids"] or 0) if "pids" in given else None,
         network=given.get("network"), userNamespace=given.get("user_namespace"),
         strict=given.get("strict"), podPatch=given.get("pod_patch"),
-        files=_uploads(given.get("files") or {}), namespace=namespace,
+        files=_uploads(client, given.get("files") or {}), namespace=namespace,
         lifetimeMs=milliseconds(given["lifetime"]) if "lifetime" in given else None,
         startTimeoutMs=milliseconds(given.get("start_timeout", START_TIMEOUT)))
 
@@ -75,7 +77,7 @@ class _NewPod:
     def __init__(self, client: Client, image: str, given: SandboxOptions) -> None:
         self._client = client
         self.namespace = given.get("namespace") or client.namespace
-        pod = manifest(text(image), _encode(given, self.namespace),
+        pod = manifest(text(image), _encode(client, given, self.namespace),
                        portable=not client._is_skiff())
         self.name: str = client.create(pod, self.namespace)["metadata"]["name"]
 

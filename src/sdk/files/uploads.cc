@@ -130,20 +130,27 @@ absl::StatusOr<std::vector<Upload>> GetUploads(Objects& objects, const std::stri
   return SelectUploads(objects, {"secrets", name_space.empty() ? "default" : name_space, "", ""});
 }
 
+absl::Status CheckUploadNamespace(const Input& upload, const std::string& name_space) {
+  if (upload.name_space.empty() || upload.name_space == name_space) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("the upload ", api::JsonString(upload.name),
+                                                 " is in namespace ", upload.name_space,
+                                                 ", not in ", name_space, "; upload it there too"));
+}
+
+client::DataInput DataInputOf(const Upload& upload, const std::string& path) {
+  using Kind = client::DataInput::Kind;
+  return {.kind = upload.is_directory ? Kind::kMember : Kind::kFile,
+          .path = path,
+          .blob = blobs::IdOfDigest(upload.digest, upload.size),
+          .member = upload.is_directory ? "." : "",
+          .shared = true};
+}
+
 absl::StatusOr<client::DataInput> InputOfUpload(Objects& objects, const std::string& name_space,
                                                 const Input& upload, const std::string& path) {
-  if (!upload.name_space.empty() && upload.name_space != name_space) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the upload ", api::JsonString(upload.name), " is in namespace ",
-                     upload.name_space, ", not in ", name_space, "; upload it there too"));
-  }
+  SKIFF_RETURN_IF_ERROR(CheckUploadNamespace(upload, name_space));
   SKIFF_ASSIGN_OR_RETURN(const Upload found, GetUpload(objects, name_space, upload.name));
-  using Kind = client::DataInput::Kind;
-  return client::DataInput{.kind = found.is_directory ? Kind::kMember : Kind::kFile,
-                           .path = path,
-                           .blob = blobs::IdOfDigest(found.digest, found.size),
-                           .member = found.is_directory ? "." : "",
-                           .shared = true};
+  return DataInputOf(found, path);
 }
 
 }  // namespace skiff::sdk

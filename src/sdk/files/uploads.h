@@ -22,4 +22,8 @@ absl::StatusOr<std::vector<Upload>> GetUploads(Objects& objects, const std::stri
 absl::StatusOr<client::DataInput> InputOfUpload(Objects& objects, const std::string& name_space,
                                                 const Input& upload, const std::string& path);
 
+// The steps of InputOfUpload that need no request.
+absl::Status CheckUploadNamespace(const Input& upload, const std::string& name_space);
+client::DataInput DataInputOf(const Upload& upload, const std::string& path);
+
 }  // namespace skiff::sdk

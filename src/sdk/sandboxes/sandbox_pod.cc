@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "api/codec.h"
 #include "api/container_annotations.h"
 #include "api/containers.h"
@@ -14,6 +15,8 @@
 #include "base/sandbox_words.h"
 #include "base/status.h"
 #include "runtime/linux/head/session_protocol.h"
+#include "sdk/files/uploads.h"
+#include "sdk/jobs/run_plan.h"
 #include "sdk/sandboxes/plain_session.h"
 
 namespace skiff::sdk {
@@ -86,6 +89,32 @@ absl::Status SetSandboxContainer(const SandboxOptions& options, bool portable, i
   return SetSandboxUser(options.user, security);
 }
 
+absl::Status SetSandboxFiles(const SandboxOptions& options, bool portable,
+                             metav1::ObjectMeta* meta) {
+  if (options.files.empty()) return absl::OkStatus();
+  if (portable) return absl::UnimplementedError("this cluster is not Skiff, and takes no `files`");
+  std::vector<client::DataInput> inputs;
+  for (const auto& [given, upload] : options.files) {
+    const absl::StatusOr<std::string> path = CleanRunPath("the path", given);
+    if (!path.ok()) {
+      return absl::InvalidArgumentError(absl::StripPrefix(path.status().message(), kBadRunPrefix));
+    }
+    if (!upload.is_directory && (*path == "." || path->ends_with('/'))) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the path ", api::JsonString(given), " names a directory, not a file"));
+    }
+    SKIFF_RETURN_IF_ERROR(CheckUploadNamespace(
+        Input::Of(upload), options.name_space.empty() ? "default" : options.name_space));
+    inputs.push_back(DataInputOf(upload, std::string(absl::StripSuffix(*path, "/"))));
+    if (!client::BlobSize(inputs.back().blob)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the upload for ", api::JsonString(given), " has no valid digest and size"));
+    }
+  }
+  (*meta->mutable_annotations())[client::kRunDataAnnotation] = client::EncodeDataInputs(inputs);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, bool portable) {
   SKIFF_RETURN_IF_ERROR(CheckSandboxOptions(options, portable));
   corev1::Pod pod;
@@ -93,6 +122,7 @@ absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, 
   options.name.empty() ? meta->set_generate_name("sandbox-") : meta->set_name(options.name);
   meta->mutable_labels()->insert(options.labels.begin(), options.labels.end());
   (*meta->mutable_labels())[kSandboxLabel] = "true";
+  SKIFF_RETURN_IF_ERROR(SetSandboxFiles(options, portable, meta));
   corev1::PodSpec* spec = pod.mutable_spec();
   if (!portable) {
     auto& annotations = *meta->mutable_annotations();
