@@ -2,6 +2,7 @@
 import base64
 import io
 import os
+import pathlib
 import signal
 import subprocess
 import sys
@@ -192,7 +193,7 @@ class WithoutBlobsTest(unittest.TestCase):
             with self.assertRaises(skiff.UnsupportedError):
                 cluster.upload(b"a")
             for options in ({"files": {"a": bytes(skiff.MAX_INPUT_BYTES)}, "stdin": "1"},
-                            {"stdin": Endless()}):
+                            {"stdin": Endless()}, {"stdin": pathlib.Path("/dev/zero")}):
                 with self.assertRaisesRegex(skiff.InvalidError, "32 MiB"):
                     cluster.run("x", **options)
             self.assertEqual(cluster.list("jobs") + cluster.list("secrets"), [])

@@ -54,7 +54,8 @@ class ContainerTest(real_pods.RealPodTest):
         self.cluster.delete("pod", result.containers[0].pod)
         self.cluster.wait("pod", result.containers[0].pod, "delete", timeout=SOON)
         self.assertTrue(job.result(SOON).files == expected)
-        self.assertEqual(len(self.secrets(job)), 6)
+        self.assertEqual(len(self.secrets(job)), 2)  # The small inputs, and the pod's results.
+        self.assertLess(len(str(self.secrets(job))), 100000)
         self.cluster.delete("job", job.name)
         eventually(lambda: not self.secrets(job))
 
@@ -82,7 +83,7 @@ class ContainerTest(real_pods.RealPodTest):
         secret.write_text("of the host")
         result = self.result(
             f"ln -s {secret} link; rmdir dir; ln -s {self.directory} dir; mkfifo fifo; "
-            "mknod zero c 1 5; truncate -s 1G sparse; echo > good; rm /seeded/seed; "
+            "mknod zero c 1 5; truncate -s 33M sparse; echo > good; rm /seeded/seed; "
             "touch $(printf 'out/\\377'); mkdir -p out/$(yes d/ | head -70 | tr -d '\\n')",
             outputs=["link", "dir/secret", "fifo", "zero", "sparse", "good", "absent", "out/",
                      "/seeded/seed"])
@@ -94,11 +95,15 @@ class ContainerTest(real_pods.RealPodTest):
         self.assertEqual(result.file_errors.keys(), expected.keys())
         for path, words in expected.items():
             self.assertIn(words, result.file_errors[path])
+        with self.cluster.job(result.name).open("sparse") as file:
+            self.assertTrue(file.read() == bytes(33 << 20))
 
     def test_too_many_output_files_are_reported(self):
         result = self.result("cd out; seq 10050 | xargs touch", outputs=["out/"])
         self.assertEqual(len(result.files), 10000)
         self.assertIn("incomplete", result.file_errors["out"])
+        self.assertEqual(self.cluster.job(result.name).save_outputs(self.directory / "many"),
+                         skiff.SavedOutputs(10050, 0, {}))
 
     def test_output_survives_both_limits_and_a_cancel(self):
         options = {"outputs": ["part"]}

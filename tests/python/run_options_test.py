@@ -50,10 +50,13 @@ class OptionsTest(unittest.TestCase):
             self.assertEqual((annotations["skiff.dev/queue-priority"],
                               annotations["skiff.dev/queue-user"]), ("-2", "u"))
 
+    def test_inputs_above_32_mib_stay_out_of_the_store(self):
+        job = self.cluster.run("x", files={"a": bytes(skiff.MAX_INPUT_BYTES)}, stdin="1")
+        self.assertLess(len(str(self.cluster.list("secrets") + self.cluster.list("jobs"))), 20000)
+        self.assertTrue(job.wait(SOON).succeeded)
+
     def test_bad_options_create_nothing(self):
         for words, options in (
-                ("32 MiB", {"files": {"a": bytes(skiff.MAX_INPUT_BYTES)}, "stdin": "1"}),
-                ("32 MiB", {"stdin": pathlib.Path("/dev/zero")}),
                 ("10000 input", {"files": {str(n): "" for n in range(10005)}}),
                 (r'"\.\."', {"files": {"a/../b": ""}}), ("root", {"outputs": ["/"]}),
                 ("1 to 1024", {"outputs": [""]}), ("directory, not", {"files": {"a/": ""}}),
