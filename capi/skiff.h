@@ -1230,9 +1230,9 @@ SKIFF_API skiff_code skiff_map_submit_from(skiff_operation* map, const char* nam
                                            size_t source_count, skiff_progress_fn progress,
                                            void* context, skiff_error** error);
 
-/* Reads the sources once, for every later item that has no input of the same path. Trees and files
- * above 1 MiB become uploads, which go when the map ends, or a week after its last item. CONFLICT:
- * the map has ended. Otherwise as skiff_upload_create; a failure keeps the earlier sources. */
+/* Gives the sources to every later item that has no input of the same path. Those above 32 MiB
+ * become uploads until the map ends; a smaller tree is read for each item, and all else now.
+ * CONFLICT: the map has ended. Otherwise as skiff_upload_create; a failure keeps earlier ones. */
 SKIFF_API skiff_code skiff_map_share(skiff_operation* map, const char* name_space,
                                      const skiff_source* sources, size_t source_count,
                                      skiff_progress_fn progress, void* context,

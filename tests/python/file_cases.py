@@ -189,23 +189,25 @@ class FileCases:
         self.assertEqual((len(self.client.list("jobs")), self.client.list_uploads()), before)
         eventually(lambda: "skiff-transfer" not in str(threading.enumerate()))
 
-    def test_a_map_reads_its_shared_inputs_once(self):
+    def test_a_map_shares_its_inputs(self):
         class Broken:
             def read(self, _):
                 raise OSError("the tape broke")
 
-        before, tree = self.client.list_uploads(), make_tree(self.directory / "tree")
+        before, tree = self.client.list_uploads(), make_tree(self.directory / "tree", 2 * MIB)
         own = self.client.upload(b"123")
         results = self.client.map(
-            "wc -c < shared; wc -c; ls tree/sub", image=IMAGE, max_in_flight=1,
-            files={"shared": io.BytesIO(bytes(2 * MIB)), "tree": tree}, stdin=io.BytesIO(b"1"),
+            # A directory keeps its inode only if rename(2) works.
+            'i=$(stat -c %i tree/sub); mv tree/sub moved; wc -c < shared; wc -c; '
+            '[ "$i" = "$(stat -c %i moved)" ] && ls moved', image=IMAGE, max_in_flight=1,
+            files={"shared": io.BytesIO(bytes(33 * MIB)), "tree": tree}, stdin=io.BytesIO(b"1"),
             inputs=["a", own, {"shared": io.BytesIO(b"12")}, {"shared": Broken()},
                     {"shared": pathlib.Path("/absent")}])
         values = [next(results).value]
-        (tree / "sub/later").touch()
+        self.assertEqual(len(self.client.list_uploads()), len(before) + 2)
         values += [each.value or each.error for each in results]
         self.assertEqual(values[:3], [b"%d\n%d\ndata\nempty\n" % sizes
-                                      for sizes in ((2 * MIB, 1), (2 * MIB, 3), (2, 1))])
+                                      for sizes in ((33 * MIB, 1), (33 * MIB, 3), (2, 1))])
         self.assertIn("the tape broke", values[3])
         self.assertIn("/absent", values[4])
         own.delete()

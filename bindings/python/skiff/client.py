@@ -230,7 +230,7 @@ class Client(Backend):
 
         A function is called with the item by `python`, which must have this program's version. A
         command gets bytes, an upload or a Job's output as stdin, a mapping as input files, and any
-        other item as arguments. `files` and `stdin` are read once, for all items."""
+        other item as arguments. All items get `files` and `stdin`."""
         if not isinstance(inputs, Iterable):
             raise TypeError(f"inputs: want an iterable, not {type(inputs).__name__}")
         return iterate(self._map(self._operations, function_or_command, image, max_in_flight,
