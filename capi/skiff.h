@@ -1418,7 +1418,7 @@ SKIFF_API void skiff_options_set_test_api(skiff_options* options, int on);
  * disruption-controller, endpoints-controller, endpointslice-controller,
  * endpointslice-mirroring-controller, ephemeral-volume-controller, event-ttl, garbage-collector,
  * horizontal-pod-autoscaler, ingress-status-controller, job-controller,
- * job-queue-controller, node-feature-controller,
+ * job-pipeline-controller, job-queue-controller, node-feature-controller,
  * kube-apiserver-serving-clustertrustbundle-publisher-controller,
  * podcertificaterequest-cleaner-controller, local-path-provisioner,
  * local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
@@ -1868,7 +1868,7 @@ SKIFF_API void skiff_logger_free(skiff_logger** logger);
  * "node", "state"}], "errors", "warnings", "missing", "missingImages"}. Its state is "complete";
  * "incomplete" if it lacks what "warnings" names; "partial" if it lacks what "errors" names; or
  * "unfinished" or "damaged", which cannot be restored. "missing" counts what it lacks by "volume",
- * "image" or "hook". "missingImages" must be pulled or loaded again after a restore.
+ * "image", "blob" or "hook". "missingImages" must be pulled or loaded again after a restore.
  *
  * Exactly one of `config`, a file as for skiff_options_set_backup_config, and `directory`, which
  * holds backups, is given; the other is NULL. INVALID otherwise. `name` NULL means the newest
