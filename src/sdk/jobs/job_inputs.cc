@@ -47,7 +47,7 @@ absl::StatusOr<RunPlan> JobInputs::Prepare(bool only_checks) {
   target_ = traits.foreign     ? RunTarget::kKubernetes
             : traits.simulated ? RunTarget::kSimulated
                                : RunTarget::kSkiff;
-  planned_.stores_results = traits.knows_blobs && !traits.simulated;
+  planned_.stores_results = traits.knows_blobs;
   for (const auto& [path, content] : options_.files)
     locals_.push_back({path, InputSource(content)});
   if (options_.stdin_data) locals_.push_back({std::nullopt, InputSource(*options_.stdin_data)});
