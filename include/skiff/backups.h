@@ -44,7 +44,7 @@ struct BackupInfo {
   std::vector<BackupClaim> claims;
   std::vector<std::string> errors;  // Of a damaged backup, also the damage.
   std::vector<std::string> warnings;
-  // How many things it lacks, by "volume", "image" or "hook". Empty if it is complete.
+  // How many things it lacks, by "volume", "image", "blob" or "hook". Empty if it is complete.
   std::map<std::string, int> missing;
   // Images that workloads use, and that must be pulled or loaded again after a restore.
   std::vector<std::string> missing_images;

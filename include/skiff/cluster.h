@@ -102,7 +102,7 @@ struct ClusterOptions {
   // daemonset-controller, deployment-controller, disruption-controller, endpoints-controller,
   // endpointslice-controller, endpointslice-mirroring-controller, ephemeral-volume-controller,
   // event-ttl, garbage-collector, horizontal-pod-autoscaler, ingress-status-controller,
-  // job-controller, job-queue-controller, node-feature-controller,
+  // job-controller, job-pipeline-controller, job-queue-controller, node-feature-controller,
   // kube-apiserver-serving-clustertrustbundle-publisher-controller,
   // podcertificaterequest-cleaner-controller,
   // local-path-provisioner, local-path-reclaim-controller, namespace-controller,
