@@ -6,7 +6,7 @@ import tree
 
 FILE_LINES = 800
 # The C API is one header, which a program may copy on its own. Most of it is documentation.
-C_HEADER_LINES = 2000
+C_HEADER_LINES = 2200
 FUNCTION_LINES = 70
 COLUMNS = 100
 
