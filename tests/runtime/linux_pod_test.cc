@@ -28,6 +28,29 @@ void AwaitGone(int64_t pid) {
   CHECK(StartTime(pid) == "");
 }
 
+TEST_CASE("APodInheritsNothingFromThePodBeforeIt") {
+  if (!IsRoot()) return;
+  Machine machine;
+  const std::string show =
+      "cat /proc/sys/kernel/domainname /proc/sys/kernel/shmmni /proc/sys/net/core/somaxconn; "
+      "ls /dev/shm /sys/class/net; ";
+  ContainerSpec changes = Machine::Shell(
+      show +
+      "set -e; echo used > /proc/sys/kernel/domainname; echo 77 > /proc/sys/kernel/shmmni; "
+      "echo 77 > /proc/sys/net/core/somaxconn; echo > /dev/shm/used");
+  changes.privileged = true;
+  std::set<std::string> namespaces;
+  for (const char* uid : {"pod-1", "pod-2", "pod-3"}) {
+    CHECK(machine.Run(changes, uid).exit_code == 0);
+    CHECK(machine.Log("main", 0, uid) == machine.Log("main", 0, "pod-1"));
+    const int64_t shim = machine.runtime().State(uid)->head_pid;
+    for (const char* kind : {"net", "uts", "ipc"}) {
+      namespaces.insert(std::filesystem::read_symlink(absl::StrCat("/proc/", shim, "/ns/", kind)));
+    }
+  }
+  CHECK(namespaces.size() == 9);
+}
+
 TEST_CASE("PodOutlivesItsManager") {
   if (!IsRoot()) return;
   Machine machine;

@@ -48,6 +48,7 @@ namespace fs = std::filesystem;
 // A head that is stopped, or waits for a container that does not become its program, must not hold
 // up who serves other pods.
 constexpr absl::Duration kLongestOrder = absl::Seconds(30);
+constexpr int kFewestIdRangesForLauncher = 256;
 constexpr int kStartErrorCode = 128;  // As container runtimes report it to Kubernetes.
 
 absl::Status MakeDirs(const std::string& path) {
@@ -360,21 +361,29 @@ absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::str
     if (!pod_ids_.ok()) return pod_ids_.status();
     words.push_back(absl::StrCat(pod_ids_->first_id, ",", pod_ids_->count));
   }
-  int pipe_fds[2];
-  if (pipe2(pipe_fds, O_CLOEXEC) != 0) return ErrnoStatus(errno, "pipe");
-  const UniqueFd reader(pipe_fds[0]);
-  UniqueFd writer(pipe_fds[1]);
-  int code = 0;
-  if (UsesImages() || flags != 0 || Rootless() || !launcher_.Launch(head_, words, writer)) {
-    SKIFF_ASSIGN_OR_RETURN(code,
-                           RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
+  // A launcher keeps a range of IDs for the next pod, which a small supply cannot spare.
+  const bool has_few_ids = pod.user_namespace && pod_ids_->count < kFewestIdRangesForLauncher;
+  std::string said;
+  for (bool launched = !Rootless() && !has_few_ids;; launched = false) {
+    int pipe_fds[2];
+    if (pipe2(pipe_fds, O_CLOEXEC) != 0) return ErrnoStatus(errno, "pipe");
+    const UniqueFd reader(pipe_fds[0]);
+    UniqueFd writer(pipe_fds[1]);
+    int code = 0;
+    launched = launched && launcher_.Launch(head_, words, writer);
+    if (!launched) {
+      SKIFF_ASSIGN_OR_RETURN(code,
+                             RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
+    }
+    writer.Reset();
+    char text[512];
+    const ssize_t n = TEMP_FAILURE_RETRY(read(reader.get(), text, sizeof text));
+    said.assign(text, n > 0 ? static_cast<size_t>(n) : 0);
+    const int64_t pid = code == 0 ? LivingHead(dir) : 0;
+    if (pid != 0) return pid;
+    // A launcher that could not create the namespaces has exited without a shim or an answer.
+    if (!launched || n != 0) break;
   }
-  writer.Reset();
-  char text[512];
-  const ssize_t n = TEMP_FAILURE_RETRY(read(reader.get(), text, sizeof text));
-  const absl::string_view said(text, n > 0 ? static_cast<size_t>(n) : 0);
-  const int64_t pid = code == 0 ? LivingHead(dir) : 0;
-  if (pid != 0) return pid;
   return absl::FailedPreconditionError(absl::StrCat("cannot start the pod's sandbox: ", said));
 }
 

@@ -8,6 +8,9 @@ namespace {
 
 // A shim shows its request as its command line, for which the launcher's own reserves the space.
 constexpr size_t kLongestLaunchRequest = 1024;
+// As in head/launcher.c.
+constexpr size_t kFlagsWord = 3;
+constexpr size_t kIdsWord = 6;
 
 }  // namespace
 
@@ -17,14 +20,15 @@ bool ShimLauncher::Launch(const UniqueFd& program, const std::vector<std::string
   for (const std::string& word : words) request.append(word).push_back('\0');
   if (request.size() > kLongestLaunchRequest) return false;
   const MutexLock lock(&mutex_);
-  if (socket_.valid() && SendWith(socket_, request, {out.get()}) >= 0) return true;
+  UniqueFd& socket = sockets_[words[kFlagsWord] + (words.size() > kIdsWord ? " users" : "")];
+  if (socket.valid() && SendWith(socket, request, {out.get()}) >= 0) return true;
   UniqueFd theirs;
-  if (!MakeSocketPair(&socket_, &theirs).ok()) return false;
-  LimitWaits(socket_, absl::Seconds(1));
+  if (!MakeSocketPair(&socket, &theirs).ok()) return false;
+  LimitWaits(socket, absl::Seconds(1));
   const absl::StatusOr<int> code =
       RunHead(program, {"skiff-head", "launcher", std::string(kLongestLaunchRequest, ' ')}, theirs);
   theirs.Reset();
-  return code.value_or(1) == 0 && SendWith(socket_, request, {out.get()}) >= 0;
+  return code.value_or(1) == 0 && SendWith(socket, request, {out.get()}) >= 0;
 }
 
 }  // namespace skiff::runtime

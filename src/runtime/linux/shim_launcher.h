@@ -3,6 +3,7 @@
 // Threads: any.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -14,13 +15,14 @@ namespace skiff::runtime {
 
 class ShimLauncher {
  public:
-  // Requests the equivalent of RunHead(program, words, out) for a pod without namespaces, and does
-  // not wait. Returns false if no request was sent; the caller then uses RunHead.
+  // Requests the equivalent of RunHead(program, words, out) for a pod, and does not wait. The
+  // caller uses RunHead if this returns false, or if `out` is closed without an answer.
   bool Launch(const UniqueFd& program, const std::vector<std::string>& words, const UniqueFd& out);
 
  private:
   Mutex mutex_;
-  UniqueFd socket_ ABSL_GUARDED_BY(mutex_);
+  // One launcher for each combination of namespaces, by the words that name them.
+  std::map<std::string, UniqueFd> sockets_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skiff::runtime

@@ -645,21 +645,30 @@ static _Noreturn void serve_pod(int listener, const char* group_dir, int group, 
   _exit(0);
 }
 
-/* The process that the manager waits for: makes the namespaces, leaves the head behind, reports it.
- */
-static int boot(const char* dir, unsigned long flags, const char* hostname, const char* group_dir) {
-  if (chdir(dir) != 0) die(dir);
-  pod_dir = dir;
-  setsid();
-  prctl(PR_SET_NAME, "skiff-head");
+void create_configured_namespaces(unsigned long flags) {
   if (create_pod_namespaces(flags) != 0) die("cannot make the pod's namespaces");
   if (flags & CLONE_NEWNET) set_network_defaults();
+}
+
+/* Returns the shim's listening socket. */
+static int set_up_pod(const char* dir, unsigned long flags, const char* hostname) {
+  if (chdir(dir) != 0) die(dir);
+  pod_dir = dir;
   if (flags & CLONE_NEWIPC) {
     shared_memory = create_shared_memory(dir);
     if (shared_memory < 0) die("cannot create the pod's /dev/shm");
   }
   if ((flags & CLONE_NEWUTS) && sethostname(hostname, strlen(hostname)) != 0) die("hostname");
-  int listener = listen_here();
+  return listen_here();
+}
+
+/* The process that the manager waits for: makes the namespaces, leaves the head behind, reports it.
+ */
+static int boot(const char* dir, unsigned long flags, const char* hostname, const char* group_dir) {
+  setsid();
+  prctl(PR_SET_NAME, "skiff-head");
+  create_configured_namespaces(flags);
+  int listener = set_up_pod(dir, flags, hostname);
   int ready[2];
   if (pipe2(ready, O_CLOEXEC) != 0) die("pipe");
   int group = open(group_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -677,10 +686,9 @@ static int boot(const char* dir, unsigned long flags, const char* hostname, cons
   serve_pod(listener, group_dir, group, ready[1]);
 }
 
-void become_shim(const char* dir, const char* group_dir, int group, int ready) {
-  if (chdir(dir) != 0) die(dir);
-  pod_dir = dir;
-  serve_pod(listen_here(), group_dir, group, ready);
+void become_shim(const char* dir, unsigned long flags, const char* hostname, const char* group_dir,
+                 int group, int ready) {
+  serve_pod(set_up_pod(dir, flags, hostname), group_dir, group, ready);
 }
 
 /* The words that this program was started with, as /proc shows them. */

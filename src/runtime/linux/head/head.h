@@ -100,9 +100,14 @@ int run_tool(char** argv);
 /* `head launcher` (launcher.c). Returns the exit code. */
 int run_launcher(void);
 
-/* Makes a child of the launcher the shim of the pod in `dir`. `group` is `group_dir`, opened. It
- * writes an error to standard error, or one byte to `ready`. */
-_Noreturn void become_shim(const char* dir, const char* group_dir, int group, int ready);
+/* Moves this process into new namespaces for a pod, with their defaults. Exits on failure. */
+void create_configured_namespaces(unsigned long flags);
+
+/* Makes a child of the launcher the shim of the pod in `dir`. It has the new namespaces of `flags`
+ * already. `group` is `group_dir`, opened. It writes an error to standard error, or one byte to
+ * `ready`. */
+_Noreturn void become_shim(const char* dir, unsigned long flags, const char* hostname,
+                           const char* group_dir, int group, int ready);
 
 /* Replaces this process's command line, as far as the old one has space. */
 void set_command_line(const char* text, size_t size);

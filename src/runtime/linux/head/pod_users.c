@@ -33,24 +33,32 @@ enum { kLowestFreeDescriptor = 32 };
 
 int pod_users = -1;
 unsigned pod_root_id;
+static int reservation = -1;
 
 void reserve_pod_ids(const char* ranges) {
   char* rest;
   unsigned long first = strtoul(ranges, &rest, 10);
   unsigned long count = *rest == ',' ? strtoul(rest + 1, NULL, 10) : 0;
-  int file = open(kReservations, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-  if (file < 0) die(kReservations);
+  reservation = open(kReservations, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+  if (reservation < 0) die(kReservations);
   /* A random start makes it unlikely that a pod gets the IDs of one that has just ended. */
   unsigned start = 0;
   if (getrandom(&start, sizeof start, GRND_NONBLOCK) < 0) start = (unsigned)getpid();
   for (unsigned long i = 0; i < count; ++i) {
     pod_root_id = (unsigned)(first + (start + i) % count * kIdsPerPod);
     struct flock range = {.l_type = F_WRLCK, .l_start = pod_root_id, .l_len = kIdsPerPod};
-    if (fcntl(file, F_OFD_SETLK, &range) == 0) return;
+    if (fcntl(reservation, F_OFD_SETLK, &range) == 0) return;
     if (errno != EAGAIN && errno != EACCES) die(kReservations);
   }
   dprintf(2, "all %lu ranges of user IDs for pods with hostUsers: false are in use\n", count);
   _exit(1);
+}
+
+void release_pod_users(void) {
+  if (reservation >= 0) close(reservation);
+  if (pod_users >= 0) close(pod_users);
+  reservation = pod_users = -1;
+  pod_root_id = 0;
 }
 
 static int write_id_map(pid_t pid, const char* name) {

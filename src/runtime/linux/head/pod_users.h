@@ -19,6 +19,9 @@ extern unsigned pod_root_id;
  * process or a child of it has the reservation open. Exits on failure. */
 void reserve_pod_ids(const char* ranges);
 
+/* Closes this process's reservation and `pod_users`, if it has them. */
+void release_pod_users(void);
+
 /* As unshare(2). After reserve_pod_ids() it creates `pod_users`, which owns the new namespaces. */
 int create_pod_namespaces(unsigned long flags);
 
