@@ -78,7 +78,9 @@ absl::StatusOr<uint64_t> MaskOf(const std::string& written) {
 uint64_t BoundingSet() {
   uint64_t mask = 0;
   for (int cap = 0; cap < 64; ++cap) {
-    if (prctl(PR_CAPBSET_READ, cap, 0, 0, 0) == 1) mask |= uint64_t{1} << cap;
+    const int held = prctl(PR_CAPBSET_READ, cap, 0, 0, 0);
+    if (held < 0) break;  // The kernel has no further capabilities.
+    if (held == 1) mask |= uint64_t{1} << cap;
   }
   return mask;
 }

@@ -356,11 +356,10 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
     script.Step({"console"});
   }
   launch.program.Step({"cwd", cwd});
-  uint64_t mask = BoundingSet();
-  if (!container.privileged) {
-    SKIFF_ASSIGN_OR_RETURN(mask,
-                           CapabilityMask(container.add_capabilities, container.drop_capabilities));
-  }
+  SKIFF_ASSIGN_OR_RETURN(const uint64_t mask, container.privileged
+                                                  ? BoundingSet()
+                                                  : CapabilityMask(container.add_capabilities,
+                                                                   container.drop_capabilities));
   SKIFF_RETURN_IF_ERROR(Rootless()
                             ? AddRootlessRights(container, user, mask, place, &launch.program)
                             : AddRights(container, user, mask, place.filters, &launch.program));

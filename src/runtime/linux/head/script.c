@@ -105,7 +105,13 @@ static int make_directories(const char* path, int leaf) {
   char copy[PATH_MAX];
   if (strlen(path) >= sizeof copy) return say("a path is too long");
   strcpy(copy, path);
-  for (char* at = copy + 1; *at != '\0'; ++at) {
+  /* The parent nearly always exists. */
+  char* slash = strrchr(copy, '/');
+  if (slash != NULL) *slash = '\0';
+  int parent = slash == NULL || slash == copy ? -1 : open_inside(copy, O_PATH | O_DIRECTORY, 0);
+  if (slash != NULL) *slash = '/';
+  if (parent >= 0) close(parent);
+  for (char* at = copy + 1; parent < 0 && *at != '\0'; ++at) {
     if (*at != '/') continue;
     *at = '\0';
     if (make_directory(copy) != 0) return -1;
@@ -245,6 +251,8 @@ static int expand_dangling_link(char* path) {
 static int open_target(const char* wanted, int directory) {
   char path[PATH_MAX];
   if (strlen(wanted) >= sizeof path) return say("a path is too long");
+  int existing = open_inside(wanted, O_PATH, 0);
+  if (existing >= 0) return existing;
   strcpy(path, wanted);
   for (int links = 0; links < 40 && expand_dangling_link(path); ++links) {
   }
