@@ -158,7 +158,8 @@ bool Node::Settled() const {
          std::none_of(pods_.begin(), pods_.end(), [](const auto& entry) {
            const Pod& pod = *entry.second;
            return pod.dirty || (pod.awaits_admission && !pod.memory.refusal) ||
-                  pod.reporting.writing || (pod.busy && !pod.paused);
+                  pod.reporting.writing || (pod.busy && !pod.paused) ||
+                  (pod.reporting.timer != 0 && AnyRunning(pod.state) && pod.runtime->HasShims());
          });
 }
 
@@ -292,6 +293,11 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     // The response to a status write can be ahead of the watch.
     if (pod->object == nullptr || pod->object->revision() <= now->revision()) pod->object = now;
     const auto& typed = now->As<corev1::Pod>();
+    if (IsTerminal(typed)) {
+      unfinished_.erase(uid);
+    } else {
+      unfinished_.insert(uid);
+    }
     if (pod->runtime == nullptr) pod->runtime = RuntimeFor(typed);
     if (pod->ip.empty()) {
       pod->ip = typed.status().pod_ip();
@@ -507,6 +513,7 @@ void Node::Sync(const std::string& uid) {
       volumes_.Forget(uid);
       devices_.Forget(uid);
       run_inputs_.Forget(uid);
+      unfinished_.erase(uid);
       pods_.erase(uid);
       return;
     }

@@ -116,7 +116,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   void Admit(const std::string& uid, Pod& pod);
   void JudgeAgain(const std::string& uid, const api::ObjectPtr& node);
   // The pods that are at work here, but for that one.
-  std::vector<const corev1::Pod*> OthersThan(const std::string& uid) const;
+  std::vector<const corev1::Pod*> OthersThan(const std::string& uid);
   // The API has forgotten the pod, whose last object that was: what runs of it is ended in order.
   void OnForgotten(Pod& pod, const api::ObjectPtr& last);
   void AdoptFound();
@@ -234,6 +234,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   client::Informer pods_informer_;
   client::Informer node_informer_;
   std::map<std::string, PodPtr> pods_;  // By uid.
+  std::set<std::string> unfinished_;    // The UIDs of all pods that have not ended, and some more.
   absl::Duration next_image_collection_;
   std::set<std::string> deferred_;     // Uids of pods that do not get more resources yet.
   std::atomic<bool> running_ = false;  // Changes on the loop.

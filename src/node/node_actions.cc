@@ -22,6 +22,7 @@
 #include "node/pods/resize.h"
 #include "node/probes/handlers.h"
 #include "node/termination/shim_limits.h"
+#include "node/volumes/pod_disk.h"
 #include "node/volumes/pod_token.h"
 #include "node/volumes/storage_references.h"
 #include "node/volumes/volumes.h"
@@ -281,6 +282,7 @@ void Node::StartSandbox(const std::string& uid) {
         }
         SKIFF_RETURN_IF_ERROR(KeepResizeRecord(places.volumes_dir, resize));
         MakeEmptyDirsForDrivers(object->As<corev1::Pod>(), places);
+        const auto mounting = MountPodDiskAhead(object->As<corev1::Pod>(), places);
         SKIFF_ASSIGN_OR_RETURN(const runtime::PodState state, runtime->StartPod(spec));
         if (network == nullptr) return absl::OkStatus();
         SKIFF_ASSIGN_OR_RETURN(*address, network->Attach(spec.uid, state.head_pid));

@@ -41,9 +41,10 @@ void Node::JudgeAgain(const std::string& uid, const api::ObjectPtr& node) {
   Look(uid);
 }
 
-std::vector<const corev1::Pod*> Node::OthersThan(const std::string& uid) const {
+std::vector<const corev1::Pod*> Node::OthersThan(const std::string& uid) {
   std::vector<const corev1::Pod*> out;
-  for (const auto& [other, pod] : pods_) {
+  for (const std::string& other : unfinished_) {
+    const PodPtr pod = Find(other);
     if (other == uid || pod == nullptr || pod->object == nullptr || pod->gone) continue;
     const auto& typed = pod->object->As<corev1::Pod>();
     if (!IsTerminal(typed) && !pod->memory.refusal) out.push_back(&typed);

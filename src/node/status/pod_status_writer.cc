@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "api/containers.h"
 #include "api/same.h"
+#include "client/run_protocol.h"
 #include "node/containers/run_outputs.h"
 #include "node/devices/device_allocator.h"
 #include "node/pods/pod_status.h"
@@ -14,6 +15,23 @@ namespace {
 
 constexpr absl::Duration kLongestStatusDelay = absl::Milliseconds(500);
 constexpr absl::Duration kLongestReplacementDelay = absl::Seconds(2);
+// How long a Job's container runs, with its set-up, before its start gets a status of its own.
+constexpr absl::Duration kShortRun = absl::Milliseconds(15);
+
+// Returns how much longer the first report of a running container of `run` is to wait. The write of
+// an exit would have to wait for that report, and the Job's status would be written twice more.
+absl::Duration ShortRunDelay(const PodRecord& pod, absl::Time now) {
+  const auto& typed = pod.object->As<corev1::Pod>();
+  if (!pod.runtime->HasShims() || !pod.state || pod.state->containers.size() != 1 ||
+      typed.status().phase() != "Pending" || !client::IsRunPod(typed.metadata())) {
+    return absl::ZeroDuration();
+  }
+  const runtime::ContainerState& container = pod.state->containers.front();
+  if (container.phase != runtime::ContainerPhase::kRunning || now < container.started_at) {
+    return absl::ZeroDuration();
+  }
+  return container.started_at + kShortRun - now;
+}
 
 // Returns whether the container was stopped for a new image and is about to start with it, while
 // the API still shows it running.
@@ -198,19 +216,27 @@ bool PodStatusWriter::Delays(const std::string& uid, PodRecord& pod, const PodPl
        pod.memory.failures.empty() && (node_.options.lightweight || !node_.HasOwnAddress(pod)));
   if (is_early && pod.reporting.timer != 0) return true;
   CancelDelay(pod);
+  const absl::Duration short_run = ShortRunDelay(pod, node_.loop->clock().Now());
+  if (plan.action == PodPlan::Action::kNone && short_run > absl::ZeroDuration()) {
+    WriteAfter(short_run, uid, pod);
+    return true;
+  }
   if (!is_early || pod.reporting.start_time ||
       pod.object->As<corev1::Pod>().status().has_start_time()) {
     return false;
   }
   pod.reporting.start_time = node_.loop->clock().Now();
-  pod.reporting.timer =
-      node_.loop->PostAfter(kLongestStatusDelay, [this, alive = node_.alive, uid] {
-        const PodRecordPtr slow = *alive ? node_.Find(uid) : nullptr;
-        if (slow == nullptr) return;
-        slow->reporting.timer = 0;
-        if (node_.running && !slow->removed) Write(uid);
-      });
+  WriteAfter(kLongestStatusDelay, uid, pod);
   return true;
+}
+
+void PodStatusWriter::WriteAfter(absl::Duration delay, const std::string& uid, PodRecord& pod) {
+  pod.reporting.timer = node_.loop->PostAfter(delay, [this, alive = node_.alive, uid] {
+    const PodRecordPtr slow = *alive ? node_.Find(uid) : nullptr;
+    if (slow == nullptr) return;
+    slow->reporting.timer = 0;
+    if (node_.running && !slow->removed) Write(uid);
+  });
 }
 
 void PodStatusWriter::RecordPodStart(PodRecord& pod) {

@@ -26,7 +26,7 @@ class PodStatusWriter {
 
   // Returns true if the pod's first status is to wait for the step in `plan`. Each status is a
   // replicated write that every watcher of pods receives, and most pods pass the first steps within
-  // milliseconds.
+  // milliseconds. The same holds for a container of `run` that has only just started.
   bool Delays(const std::string& uid, PodRecord& pod, const PodPlan& plan);
   void CancelDelay(PodRecord& pod);
 
@@ -34,6 +34,7 @@ class PodStatusWriter {
   void OnFlushed(std::function<void()> done);
 
  private:
+  void WriteAfter(absl::Duration delay, const std::string& uid, PodRecord& pod);
   void RecordPodStart(PodRecord& pod);
   void NotifyIfFlushed();
 

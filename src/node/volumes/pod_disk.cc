@@ -50,6 +50,12 @@ int64_t PodDiskBytes(const corev1::Pod& pod) {
   return limit == limits.end() ? 0 : limit->second.Value();
 }
 
+std::unique_ptr<TaskThread> MountPodDiskAhead(const corev1::Pod& pod, const PodPlaces& places) {
+  if (!HasPodDisk(pod, places)) return nullptr;
+  Executor::Task mount = [&pod, &places] { MountPodDisk(pod, places.volumes_dir).IgnoreError(); };
+  return TaskThread::Start(&mount).value_or(nullptr);
+}
+
 absl::StatusOr<std::string> MakeScratchDir(const corev1::Pod& pod, const PodPlaces& places,
                                            const std::string& container, int attempt) {
   if (!HasPodDisk(pod, places)) return "";
