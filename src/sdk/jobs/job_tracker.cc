@@ -31,6 +31,20 @@ absl::Status JobTracker::Watch(const ListQuery& query) {
   return absl::OkStatus();
 }
 
+absl::Status JobTracker::WatchJob(const ObjectRef& job) {
+  const auto open = [this](const ListQuery& query, auto on_event, auto on_end) {
+    return cluster_->Watch(query, std::move(on_event), std::move(on_end));
+  };
+  SKIFF_ASSIGN_OR_RETURN(
+      auto watch,
+      cluster_->shared_watches().WatchObject(
+          open, job, MayEndJob,
+          [events = events_](skiff::WatchEvent event) { events->Push(std::move(event)); },
+          [events = events_](absl::Status why) { events->End(std::move(why)); }));
+  watches_.push_back(std::move(watch));
+  return absl::OkStatus();
+}
+
 absl::StatusOr<api::ObjectPtr> JobTracker::TakeEnded() {
   while (const std::optional<skiff::WatchEvent> event = events_->Take()) {
     auto job = std::make_unique<batchv1::Job>();

@@ -18,12 +18,12 @@ namespace {
 constexpr size_t kJobNamesShown = 5;
 constexpr int kJobReadsPerStep = 32;
 
-// Returns the watch that will see the Job of a manifest; nothing if it is not one object, which
-// Create reports.
-absl::StatusOr<std::optional<ListQuery>> QueryOfManifest(const std::string& manifest,
-                                                         const std::string& name_space) {
+// Returns the Job of a manifest, without a name if that is generated; nothing if the manifest is
+// not one object, which Create reports.
+absl::StatusOr<std::optional<ObjectRef>> JobOfManifest(const std::string& manifest,
+                                                       const std::string& name_space) {
   const auto documents = api::ManifestObjects(manifest);
-  if (!documents.ok() || documents->size() != 1) return std::optional<ListQuery>();
+  if (!documents.ok() || documents->size() != 1) return std::optional<ObjectRef>();
   SKIFF_ASSIGN_OR_RETURN(const api::JsonValue job, api::JsonValue::Parse(documents->front()));
   if (const std::string& kind = job.TextOf("kind"); !kind.empty() && kind != "Job") {
     return absl::InvalidArgumentError("cannot run a Job: the manifest holds a " + kind);
@@ -33,8 +33,7 @@ absl::StatusOr<std::optional<ListQuery>> QueryOfManifest(const std::string& mani
     if (!meta->TextOf("namespace").empty()) ref.name_space = meta->TextOf("namespace");
     ref.name = meta->TextOf("name");
   }
-  return std::optional(ref.name.empty() ? ListQuery{ref.kind, ref.name_space, "", ""}
-                                        : QueryOfName(ref));
+  return std::optional(ref);
 }
 
 class JobWait final : public Operation<JobReport> {
@@ -76,11 +75,16 @@ class JobWait final : public Operation<JobReport> {
  private:
   bool MayWait() const { return options_.timeout > absl::ZeroDuration(); }
 
+  absl::Status Watch(const ObjectRef& job, bool whole_namespace) {
+    return whole_namespace ? tracker_.Watch({job.kind, job.name_space, "", ""})
+                           : tracker_.WatchJob(job);
+  }
+
   // The watch comes first, because a Job may end and be deleted before it can be read.
   absl::Status Create() {
     const std::string manifest = *std::exchange(manifest_, std::nullopt);
-    SKIFF_ASSIGN_OR_RETURN(const auto query, QueryOfManifest(manifest, name_space_));
-    if (query.has_value()) SKIFF_RETURN_IF_ERROR(tracker_.Watch(*query));
+    SKIFF_ASSIGN_OR_RETURN(const auto ref, JobOfManifest(manifest, name_space_));
+    if (ref.has_value()) SKIFF_RETURN_IF_ERROR(Watch(*ref, /*whole_namespace=*/ref->name.empty()));
     SKIFF_ASSIGN_OR_RETURN(const std::string stored, cluster_->StartJob(manifest, name_space_));
     SKIFF_ASSIGN_OR_RETURN(const SubmittedJob job, IdentifyJob(stored));
     Track(job.uid, job.ref);
@@ -100,8 +104,7 @@ class JobWait final : public Operation<JobReport> {
     }
     if (!watching_ && MayWait()) {
       watching_ = true;
-      SKIFF_RETURN_IF_ERROR(
-          tracker_.Watch(several_ ? ListQuery{ref.kind, name_space_, "", ""} : QueryOfName(ref)));
+      SKIFF_RETURN_IF_ERROR(Watch(ref, several_));
       return api::ObjectPtr();  // It is read again, since it may have changed before the watch.
     }
     unread_.pop_front();

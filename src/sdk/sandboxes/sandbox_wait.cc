@@ -1,11 +1,21 @@
 #include "sdk/sandboxes/sandbox_wait.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "sdk/sandboxes/sandbox_pod.h"
 
 namespace skiff::sdk {
 namespace {
+
+// A pod that is pending without a status of its containers, and is not being deleted, is starting.
+bool MaySettleSandbox(const skiff::WatchEvent& event) {
+  const auto has = [&event](const char* text) {
+    return absl::StrContains(event.object_json, text);
+  };
+  return event.type == skiff::WatchEvent::Type::kDeleted || has("\"containerStatuses\"") ||
+         has("\"deletionTimestamp\"") || has("\"Failed\"") || has("\"Succeeded\"");
+}
 
 class SandboxWait final : public Operation<std::string> {
  public:
@@ -33,10 +43,12 @@ class SandboxWait final : public Operation<std::string> {
     }
     if (watch_ != nullptr) return Result::Pending(deadline_.left());
     SKIFF_ASSIGN_OR_RETURN(
-        watch_,
-        cluster_->Watch(
-            QueryOfName(pod_), [wakeup = wakeup()](const skiff::WatchEvent&) { wakeup->Raise(); },
-            [changes = changes_](absl::Status why) { changes->End(std::move(why)); }));
+        watch_, cluster_->Watch(
+                    QueryOfName(pod_),
+                    [wakeup = wakeup()](const skiff::WatchEvent& event) {
+                      if (MaySettleSandbox(event)) wakeup->Raise();
+                    },
+                    [changes = changes_](absl::Status why) { changes->End(std::move(why)); }));
     return Result::Pending(absl::ZeroDuration());
   }
 

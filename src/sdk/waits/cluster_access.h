@@ -12,6 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "blobs/blob_store.h"
 #include "sdk/objects/objects.h"
+#include "sdk/waits/shared_watches.h"
 #include "skiff/cluster.h"
 
 namespace skiff::sdk {
@@ -68,8 +69,12 @@ class ClusterAccess : public Cluster {
     return *std::move(result);
   }
 
+  SharedWatches& shared_watches() { return *shared_watches_; }
+
  private:
   virtual absl::Status EnterObjects(absl::FunctionRef<void(Objects&)> call) = 0;
+
+  const std::shared_ptr<SharedWatches> shared_watches_ = std::make_shared<SharedWatches>();
 };
 
 // Returns the query for a watch of one object.
