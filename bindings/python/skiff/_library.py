@@ -255,23 +255,25 @@ class Handle:
         self._closed = closed  # Makes what every use raises once it is closed.
         self._open = True
         self._users = 0
-        self._changed = threading.Condition(threading.Lock())
+        self._lock = threading.Lock()  # Entering it is cheaper than entering the Condition.
+        self._changed = threading.Condition(self._lock)
         self._process = os.getpid()
 
     def __enter__(self) -> ctypes.c_void_p:
         if os.getpid() != self._process:
             raise RuntimeError("a skiff.Cluster cannot be used in a forked child: use "
                                "skiff.connect with its kubeconfig, or open another cluster")
-        with self._changed:
+        with self._lock:
             if not self._open:
                 raise self._closed()
             self._users += 1
             return self._pointer
 
     def __exit__(self, *_: object) -> None:
-        with self._changed:
+        with self._lock:
             self._users -= 1
-            self._changed.notify_all()
+            if not self._open:
+                self._changed.notify_all()
 
     @property
     def inherited(self) -> bool:
