@@ -1304,6 +1304,63 @@ SKIFF_API void skiff_reader_free(skiff_reader** reader);
 SKIFF_API skiff_code skiff_progress_line(int64_t bytes, int64_t total_bytes, int64_t elapsed_ms,
                                          int columns, char** line, skiff_error** error);
 
+/* ---- warm pools of sandboxes ------------------------------------------------------------------
+ * A pool keeps sandboxes started, and has one thread that replaces those that are acquired. The
+ * sandboxes that wait in it end when it is freed or its process dies. See docs/sandboxes.md. */
+
+typedef struct skiff_sandbox_pool skiff_sandbox_pool;
+
+/* Opens a pool of `size` sandboxes, from 1 to 256, and begins to fill it. `name_space`, `image` and
+ * `options` are as in skiff_sandbox_create, without the option name; lifetimeMs counts from the
+ * acquisition. A sandbox that has waited for `max_idle_ms` is replaced: from a second to a day, or
+ * negative for 10 minutes. `*pool` is the caller's, until skiff_sandbox_pool_free, also after the
+ * cluster is closed. INVALID: an argument or option. UNSUPPORTED: the cluster is not a current
+ * Skiff, or has a virtual clock. Does not block. */
+SKIFF_API skiff_code skiff_sandbox_pool_open(skiff_cluster* cluster, const char* name_space,
+                                             const char* image, const char* options, size_t size,
+                                             int64_t max_idle_ms, skiff_sandbox_pool** pool,
+                                             skiff_error** error);
+
+/* Takes a running sandbox that nobody has used. It is an ordinary sandbox from then on: it outlives
+ * the pool, and never returns to it. `*sandbox` is the caller's, until skiff_sandbox_free. `uid`
+ * (may be NULL) gets the UID of its pod, and is the caller's. The errors are those of
+ * skiff_sandbox_pool_wait. Blocks for a few requests, and for at most `timeout_ms` while no sandbox
+ * is ready; negative is no limit. */
+SKIFF_API skiff_code skiff_sandbox_pool_acquire(skiff_sandbox_pool* pool, int64_t timeout_ms,
+                                                skiff_sandbox** sandbox, char** uid,
+                                                skiff_error** error);
+
+/* Waits until `count` sandboxes are ready. If too many starts fail meanwhile, it returns their
+ * error, as skiff_sandbox_create would, and the pool keeps trying. INVALID: `count` is above the
+ * pool's size. UNAVAILABLE: the pool or the cluster is closed. TIMEOUT: the message says what the
+ * starts wait for. Blocks for at most `timeout_ms`; negative is no limit. */
+SKIFF_API skiff_code skiff_sandbox_pool_wait(skiff_sandbox_pool* pool, size_t count,
+                                             int64_t timeout_ms, skiff_error** error);
+
+/* The same wait as an operation, whose one item is an empty JSON object. To acquire without
+ * waiting on a thread, call skiff_sandbox_pool_acquire with a timeout of 0, and after TIMEOUT wait
+ * for one sandbox and try again. `*operation` is the caller's, until skiff_operation_free, and may
+ * outlive the pool. Does not block. */
+SKIFF_API skiff_code skiff_sandbox_pool_wait_open(skiff_sandbox_pool* pool, size_t count,
+                                                  int64_t timeout_ms, skiff_operation** operation,
+                                                  skiff_error** error);
+
+/* `*json` gets {"ready","starting","lastError","checksNodes"}, and is the caller's. lastError says
+ * why the latest start failed, and is empty once another has succeeded. checksNodes is false once
+ * the user was denied to get a node; cordons and taints then go unnoticed. Does not block. */
+SKIFF_API skiff_code skiff_sandbox_pool_status(skiff_sandbox_pool* pool, char** json,
+                                               skiff_error** error);
+
+/* Ends the calls of other threads on the pool, and deletes the sandboxes that were not acquired.
+ * May be repeated. The handle is still to be freed. Blocks until their pods are gone. TIMEOUT: one
+ * is still there after a minute. */
+SKIFF_API skiff_code skiff_sandbox_pool_close(skiff_sandbox_pool* pool, skiff_error** error);
+
+/* Closes the pool, frees the handle and sets `*pool` to NULL; NULL is accepted. No other thread may
+ * be using the handle. Blocks for the requests that delete the pods, but not until they are gone.
+ */
+SKIFF_API void skiff_sandbox_pool_free(skiff_sandbox_pool** pool);
+
 /* ---- members and snapshots --------------------------------------------------------------------
  * Any member serves everything; a majority must be up for writes. Changes of the members may be
  * asked of any: it has the one that leads do them, and waits a few seconds for what is in their way

@@ -103,6 +103,35 @@ static void check_files(skiff_sandbox* box) {
   check_streams(box);
 }
 
+/* Returns a pool that is still open. */
+static skiff_sandbox_pool* check_pool(skiff_cluster* cluster) {
+  skiff_sandbox_pool* pool = NULL;
+  skiff_sandbox* box = NULL;
+  char* text = NULL;
+  FAILS(SKIFF_INVALID, "size",
+        skiff_sandbox_pool_open(cluster, NULL, "busybox:test", NULL, 0, -1, &pool, &error));
+  FAILS(SKIFF_INVALID, "image",
+        skiff_sandbox_pool_open(cluster, NULL, NULL, NULL, 1, -1, &pool, &error));
+  FAILS(SKIFF_INVALID, "name_space",
+        skiff_sandbox_pool_open(cluster, "\xff", "busybox:test", NULL, 1, -1, &pool, &error));
+  FAILS(SKIFF_INVALID, "pool", skiff_sandbox_pool_acquire(NULL, 0, &box, NULL, &error));
+  FAILS(SKIFF_INVALID, "pool", skiff_sandbox_pool_wait(NULL, 1, 0, &error));
+  FAILS(SKIFF_INVALID, "pool", skiff_sandbox_pool_close(NULL, &error));
+  skiff_sandbox_pool_free(NULL);
+  OK(skiff_sandbox_pool_open(cluster, NULL, "busybox:test", NULL, 2, -1, &pool, &error));
+  FAILS(SKIFF_INVALID, "json", skiff_sandbox_pool_status(pool, NULL, &error));
+  FAILS(SKIFF_INVALID, "operation", skiff_sandbox_pool_wait_open(pool, 1, 0, NULL, &error));
+  FAILS(SKIFF_INVALID, "pool of 2", skiff_sandbox_pool_wait(pool, 3, SOON_MS, &error));
+  OK(skiff_sandbox_pool_acquire(pool, SOON_MS, &box, NULL, &error));
+  OK(skiff_sandbox_make_directory(box, "/mine", NULL, &error));
+  OK(skiff_sandbox_terminate(box, &error));
+  skiff_sandbox_free(&box);
+  OK(skiff_sandbox_pool_wait(pool, 2, SOON_MS, &error));
+  OK(skiff_sandbox_pool_status(pool, &text, &error));
+  expect_text(text, "{\"ready\":2,\"starting\":0,");
+  return pool;
+}
+
 TEST(a_sandbox_runs_commands_and_keeps_files) {
   char script[256];
   if (geteuid() != 0) {
@@ -138,9 +167,13 @@ TEST(a_sandbox_runs_commands_and_keeps_files) {
   OK(skiff_sandbox_terminate(box, &error));
   OK(skiff_sandbox_terminate(box, &error));
   FAILS(SKIFF_CONFLICT, "deleted", skiff_sandbox_remove(box, "/back", NULL, &error));
+  skiff_sandbox_pool* pool = check_pool(cluster);
   OK(skiff_cluster_close(&cluster, 1, &error));
   FAILS(SKIFF_UNAVAILABLE, "closed", skiff_sandbox_remove(box, "/back", NULL, &error));
   skiff_sandbox_free(&box);
+  FAILS(SKIFF_UNAVAILABLE, "closed", skiff_sandbox_pool_acquire(pool, SOON_MS, &box, NULL, &error));
+  OK(skiff_sandbox_pool_close(pool, &error));
+  skiff_sandbox_pool_free(&pool);
   snprintf(script, sizeof script, "rm -r %s", directory);
   CHECK(system(script) == 0);
 }

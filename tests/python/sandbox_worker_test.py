@@ -20,6 +20,10 @@ class OnWorker(CommandCases, FileCases, LifeCases, unittest.TestCase):
         cls.addClassCleanup(worker.stop)
         cls.open_box()
 
+    def test_a_pool_reserves_its_sandboxes_on_the_worker(self):
+        with self.client.sandbox_pool(image.IMAGE, size=1) as pool, pool.acquire() as box:
+            self.assertEqual(box.exec("echo pooled").stdout, b"pooled\n")
+
 
 if __name__ == "__main__":
     support.require("/bin/busybox", root=True)

@@ -28,6 +28,7 @@ from .queues import Queue, QueueStatus
 from .results import ExecResult, JobOutput, MapResult, Response
 from .sandbox import Sandbox
 from .sandbox_commands import Command
+from .sandbox_pool import SandboxPool, SandboxPoolStatus
 from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo, Output
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
 from .server_options import Audit, Datastore
@@ -51,7 +52,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Client", "Connection", "ExecResult", "Job", "JobOutput", "UserClient", "connect",
            "MAX_INPUT_BYTES", "MapResult", "Response", "OutputRef", "SavedOutputs", "Upload",
            "BackgroundCommand", "Command", "CommandExit", "CommandResult", "FileInfo", "Output",
-           "Sandbox",
+           "Sandbox", "SandboxPool", "SandboxPoolStatus",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",

@@ -42,6 +42,11 @@ _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_copy_in": (_V, _S, _S, _S, _PV),
     "sandbox_copy_out": (_V, _S, _S, _S, _PV),
     "sandbox_connect": (_V, _H, ctypes.POINTER(_I)),
+    "sandbox_pool_open": (_V, _S, _S, _S, _Z, _L, _PV),
+    "sandbox_pool_acquire": (_V, _L, _PV, _PV),
+    "sandbox_pool_wait_open": (_V, _Z, _L, _PV),
+    "sandbox_pool_status": (_V, _PV),
+    "sandbox_pool_close": (_V,),
     "command_next": (_V, _L, ctypes.POINTER(CommandEvent)),
     "command_write": (_V, _S, _Z),
     "command_close_input": (_V,),
@@ -51,6 +56,7 @@ _FALLIBLE: dict[str, tuple[Any, ...]] = {
 for _name, (_result, *_arguments) in {
         **{name: (_I, *arguments, _PV) for name, arguments in _FALLIBLE.items()},
         "sandbox_free": (None, _PV), "command_free": (None, _PV),
+        "sandbox_pool_free": (None, _PV), "sandbox_name": (_S, _V),
         "command_id": (_L, _V), "command_fd": (_I, _V)}.items():
     _function = getattr(lib, f"skiff_{_name}")
     _function.restype, _function.argtypes = _result, _arguments

@@ -56,7 +56,7 @@ def _uploads(client: Client, files: Mapping[str, UploadInfo]) -> Object:
             for path, upload in files.items()}
 
 
-def _encode(client: Client, given: SandboxOptions, namespace: str) -> bytes:
+def encode(client: Client, given: SandboxOptions, namespace: str) -> bytes:
     if unknown := given.keys() - SandboxOptions.__annotations__.keys():
         raise TypeError(f"sandbox() got an unexpected keyword argument {min(unknown)!r}")
     return options(
@@ -77,7 +77,7 @@ class _NewPod:
     def __init__(self, client: Client, image: str, given: SandboxOptions) -> None:
         self._client = client
         self.namespace = given.get("namespace") or client.namespace
-        pod = manifest(text(image), _encode(client, given, self.namespace),
+        pod = manifest(text(image), encode(client, given, self.namespace),
                        portable=not client._is_skiff())
         self.name: str = client.create(pod, self.namespace)["metadata"]["name"]
 

@@ -30,6 +30,7 @@ from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from ._transfer import Progress
 from .aio_files import File, Upload, upload_of
 from .aio_sandbox import Command, OpeningSandbox, Sandbox
+from .aio_sandbox_pool import Opening, SandboxPool
 from .backups import Backup, RestoredClaim
 from .files import OutputRef, SavedOutputs, UploadInfo, open_output
 from .images import Image, ImageInfo
@@ -37,6 +38,8 @@ from .limitations import HostLimitation
 from .members import Member
 from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult, Response
+from .sandbox_pool import MAX_IDLE
+from .sandbox_pool import SandboxPool as BlockingPool
 from .server_options import Audit, Datastore
 from .streams import Event
 
@@ -45,8 +48,8 @@ if TYPE_CHECKING:
 
     from ._map import Items, Task
 
-__all__ = ["Client", "Cluster", "Command", "File", "Job", "Queue", "Sandbox", "Upload", "Watch",
-           "connect"]
+__all__ = ["Client", "Cluster", "Command", "File", "Job", "Queue", "Sandbox", "SandboxPool",
+           "Upload", "Watch", "connect"]
 
 
 class _Opened:
@@ -326,6 +329,28 @@ class Client(_Opened):
             pod_patch=pod_patch, files=files)
         return OpeningSandbox(self.sync, self._io, functools.partial(
             _sandbox_lifecycle.create, self.sync, self._io, image, given))
+
+    def sandbox_pool(self, image: str | Image, size: int = 4, *, max_idle: float = MAX_IDLE,
+                     namespace: str = "", env: Mapping[str, str] | None = None,
+                     working_dir: str | None = None, user: int | str | None = None,
+                     cpu: float | str | None = None, memory: int | str | None = None,
+                     disk: int | str | None = None, pids: int | None = 512, network: bool = False,
+                     user_namespace: bool = True, strict: bool = True,
+                     lifetime: float | None = 3600, start_timeout: float | None = START_TIMEOUT,
+                     labels: Mapping[str, str] | None = None,
+                     pod_patch: Object | None = None) -> Opening[SandboxPool]:
+        given = SandboxOptions(
+            namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
+            memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
+            strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
+            pod_patch=pod_patch)
+
+        async def open_pool() -> SandboxPool:
+            reference = await _image_builds.reference_of(self.sync, self._io, image, namespace)
+            return SandboxPool(await self._io.acquire(
+                BlockingPool, self.sync, reference, size, max_idle, given), self._io)
+
+        return Opening(open_pool)
 
     def find_sandbox(self, name: str, namespace: str = "",
                      timeout: float | None = START_TIMEOUT) -> OpeningSandbox:

@@ -23,6 +23,7 @@ from .images import Image
 from .queues import Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox import Sandbox
+from .sandbox_pool import MAX_IDLE, SandboxPool
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -311,6 +312,25 @@ class Client(Backend):
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
             pod_patch=pod_patch, files=files)
         return self._open_sandbox(complete(_sandbox_lifecycle.create(self, IO(), image, given)))
+
+    def sandbox_pool(self, image: str | Image, size: int = 4, *, max_idle: float = MAX_IDLE,
+                     namespace: str = "", env: Mapping[str, str] | None = None,
+                     working_dir: str | None = None, user: int | str | None = None,
+                     cpu: float | str | None = None, memory: int | str | None = None,
+                     disk: int | str | None = None, pids: int | None = 512, network: bool = False,
+                     user_namespace: bool = True, strict: bool = True,
+                     lifetime: float | None = 3600, start_timeout: float | None = START_TIMEOUT,
+                     labels: Mapping[str, str] | None = None,
+                     pod_patch: Object | None = None) -> SandboxPool:
+        """Begins to keep `size` sandboxes started, for SandboxPool.acquire. One that has waited for
+        `max_idle` seconds is replaced. The other options are those of `sandbox`."""
+        given = SandboxOptions(
+            namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
+            memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
+            strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
+            pod_patch=pod_patch)
+        image = complete(_image_builds.reference_of(self, IO(), image, namespace))
+        return SandboxPool(self, image, size, max_idle, given)
 
     def find_sandbox(self, name: str, namespace: str = "",
                      timeout: float | None = START_TIMEOUT) -> Sandbox:

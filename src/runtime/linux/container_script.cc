@@ -24,6 +24,7 @@
 #include "runtime/linux/mounts.h"
 #include "runtime/linux/overlay.h"
 #include "runtime/linux/pod_users.h"
+#include "runtime/linux/session_launch.h"
 #include "runtime/rootless/launch.h"
 #include "runtime/rootless/mount_flags.h"
 #include "runtime/sysctls.h"
@@ -323,6 +324,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
   launch.user = user;
   launch.stop_signal = image.stop_signal;
   ChooseNamespaces(pod, container, &launch);
+  SKIFF_RETURN_IF_ERROR(RecordImageNameForPool(container, images, image, place.dir));
   Script& script = launch.script;
   script.Step(
       {"trywrite", "/proc/self/oom_score_adj", absl::StrCat(container.resources.oom_score_adj)});

@@ -5,7 +5,11 @@
 
 #include <cerrno>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/image_reference.h"
+#include "base/sandbox_words.h"
 #include "base/status.h"
 #include "runtime/linux/records.h"
 
@@ -45,6 +49,17 @@ absl::StatusOr<UniqueFd> TakeSessionSocket(const std::string& pod_uid, int shim_
   ends->input.Reset(fcntl(pair[0], F_DUPFD_CLOEXEC, 0));
   if (!ends->input.valid()) return ErrnoStatus(errno, "open a session");
   return theirs;
+}
+
+absl::Status RecordImageNameForPool(const ContainerSpec& container, const ImageStore& images,
+                                    const Image& image, const std::string& attempt_dir) {
+  if (!IsSandboxInit(container.command) || !absl::StrContains(container.command[1], ',')) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<ImageReference> name = ParseReference(container.image);
+  if (!name.ok() || !absl::c_linear_search(image.references, name->Key())) return absl::OkStatus();
+  return WriteNewRecord(attempt_dir + "/image-name",
+                        absl::StrCat(name->Key(), " ", image.id, "\n", images.dir(), "/images"));
 }
 
 void AddSessionStep(const Cgroups& cgroups, const std::string& leaf, const std::string& group,

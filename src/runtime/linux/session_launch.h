@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "runtime/image/image_store.h"
 #include "runtime/linux/cgroup.h"
 #include "runtime/linux/descriptor_stream.h"
 #include "runtime/linux/script.h"
@@ -22,5 +23,10 @@ absl::StatusOr<UniqueFd> TakeSessionSocket(const std::string& pod_uid, int shim_
 // `group` its cgroup, and `process` the directory in /proc of its first process.
 void AddSessionStep(const Cgroups& cgroups, const std::string& leaf, const std::string& group,
                     const UniqueFd& process, Script* script);
+
+// For a sandbox of a pool: records which entry of the image index the shim is to find when the
+// sandbox is claimed (head/session_pool.c). Does nothing for other containers.
+absl::Status RecordImageNameForPool(const ContainerSpec& container, const ImageStore& images,
+                                    const Image& image, const std::string& attempt_dir);
 
 }  // namespace skiff::runtime

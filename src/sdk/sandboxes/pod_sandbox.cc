@@ -2,14 +2,18 @@
 
 #include <fcntl.h>
 
+#include <atomic>
+
 #include "base/close_on_fork.h"
 #include "base/fork_safety.h"
+#include "base/poll_for.h"
 #include "base/status.h"
 #include "http/client.h"
 #include "sdk/sandboxes/plain_files.h"
 #include "sdk/sandboxes/session_command.h"
 #include "sdk/sandboxes/session_files.h"
 #include "sdk/sandboxes/tree_copy.h"
+#include "sdk/waits/operation.h"
 
 namespace skiff::sdk {
 namespace {
@@ -74,9 +78,34 @@ class SessionFileReader final : public ProcessBound, public FileReader {
   std::optional<absl::StatusOr<size_t>> end_;  // 0, or the error.
 };
 
+// A session that was opened before the call that uses it.
+struct SpareSession : ProcessBound {
+  // No call is retried, and a proxy may drop a connection that has been idle for long.
+  bool IsUsable() const {
+    pollfd closed{socket.get(), POLLIN, 0};
+    return !inherited() && !expiry.passed() && PollFor(&closed, 1, 0) == 0;
+  }
+
+  UniqueFd socket;
+  WaitDeadline expiry{absl::Seconds(10)};
+};
+
 class PodSandbox final : public Sandbox {
  public:
   explicit PodSandbox(SandboxIdentity identity) : identity_(std::move(identity)) {}
+  ~PodSandbox() override { delete spare_.load(); }
+
+  absl::StatusOr<UniqueFd> OpenSession() {
+    const std::unique_ptr<SpareSession> spare(spare_.exchange(nullptr));
+    if (spare != nullptr && spare->IsUsable()) return std::move(spare->socket);
+    return identity_.link->OpenSession();
+  }
+
+  void KeepSession(UniqueFd session) {
+    auto spare = std::make_unique<SpareSession>();
+    spare->socket = std::move(session);
+    delete spare_.exchange(spare.release());
+  }
 
   const std::string& name() const override { return identity_.name; }
 
@@ -215,7 +244,7 @@ class PodSandbox final : public Sandbox {
 
   template <typename Call>
   std::invoke_result_t<Call, SessionStream> InSession(Call call) {
-    absl::StatusOr<UniqueFd> socket = identity_.link->OpenSession();
+    absl::StatusOr<UniqueFd> socket = OpenSession();
     if (!socket.ok()) return identity_.Diagnose(socket.status());
     auto result = call(SessionStream(*std::move(socket)));
     if (!result.ok()) return identity_.Explain(StatusIn(result));
@@ -241,9 +270,19 @@ class PodSandbox final : public Sandbox {
   }
 
   const SandboxIdentity identity_;
+  // Owned. No lock guards it, because a forked child could find that held.
+  std::atomic<SpareSession*> spare_ = nullptr;
 };
 
 }  // namespace
+
+absl::StatusOr<UniqueFd> OpenSessionOf(Sandbox& sandbox) {
+  return static_cast<PodSandbox&>(sandbox).OpenSession();
+}
+
+void GiveSessionTo(Sandbox& sandbox, UniqueFd session) {
+  static_cast<PodSandbox&>(sandbox).KeepSession(std::move(session));
+}
 
 std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link) {
   return std::make_unique<PodSandbox>(

@@ -31,6 +31,10 @@ class SandboxLink {
 
 std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link);
 
+// For a result of MakePodSandbox: opens a session, and gives it an open one for its next call.
+absl::StatusOr<UniqueFd> OpenSessionOf(Sandbox& sandbox);
+void GiveSessionTo(Sandbox& sandbox, UniqueFd session);
+
 // Waits while the sandbox is starting, and returns its pod once it runs.
 absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
                                             absl::Duration timeout);

@@ -159,7 +159,12 @@ std::string WhyContainerEnded(const corev1::Pod& pod,
   const auto& command = pod.spec().containers(0).command();
   const int expired = IsPlainSandbox(pod) ? 0 : kLifetimeExitCode;
   if (command.size() == 2 && ended.exit_code() == expired) {
-    return absl::StrCat("its lifetime of ", command[1], " seconds is over");
+    // The sandbox of a pool has a second number there.
+    return absl::StrCat("its lifetime of ", command[1].substr(0, command[1].find(',')),
+                        " seconds is over");
+  }
+  if (!IsPlainSandbox(pod) && ended.exit_code() == kUnclaimedExitCode) {
+    return "it was never acquired from its pool";
   }
   // The termination message is left out, because the sandbox's own code can write it.
   return absl::StrCat("its container was stopped (", ended.reason(), ", exit code ",

@@ -1,5 +1,8 @@
 /* The first process of a sandbox, so that its image needs no program that waits. It reaps orphans
- * and exits when the lifetime has ended, which therefore holds while Skiff is not running. */
+ * and exits when the lifetime has ended, which therefore holds while Skiff is not running.
+ *
+ * Its argument is "LIFETIME", or "LIFETIME,WAIT" for a sandbox of a pool, both in seconds. Such a
+ * sandbox waits that long to be claimed, and its lifetime begins then. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -34,11 +37,19 @@ int run_init(const char* seconds) {
   sigemptyset(&mask);
   sigaddset(&mask, SIGCHLD);
   sigaddset(&mask, SIGTERM);
+  char* rest;
+  struct itimerspec lifetime = {.it_value.tv_sec = strtol(seconds, &rest, 10)}; /* 0: no limit. */
+  int unclaimed = *rest == ',';
+  struct itimerspec first = lifetime;
+  if (unclaimed) {
+    first.it_value.tv_sec = strtol(rest + 1, NULL, 10);
+    sigaddset(&mask, kClaimSignal);
+    sigaddset(&mask, kAbandonSignal);
+  }
   sigprocmask(SIG_SETMASK, &mask, NULL);
-  struct itimerspec lifetime = {.it_value.tv_sec = atol(seconds)}; /* 0 is no limit. */
   struct pollfd waits[] = {{.fd = signalfd(-1, &mask, 0), .events = POLLIN},
                            {.fd = timerfd_create(CLOCK_BOOTTIME, 0), .events = POLLIN}};
-  if (waits[0].fd < 0 || timerfd_settime(waits[1].fd, 0, &lifetime, NULL) != 0) {
+  if (waits[0].fd < 0 || timerfd_settime(waits[1].fd, 0, &first, NULL) != 0) {
     dprintf(kReport, "set the sandbox's lifetime: %s", strerror(errno));
     return 127;
   }
@@ -49,10 +60,16 @@ int run_init(const char* seconds) {
       if (errno == EINTR) continue;
       return 1;
     }
-    if (waits[1].revents != 0) return kLifetimeExitCode;
+    if (waits[1].revents != 0) return unclaimed ? kUnclaimedExitCode : kLifetimeExitCode;
     if (read(waits[0].fd, &info, sizeof info) != sizeof info) continue;
+    /* Both count only before the claim, and the sandbox's own code runs only after it. */
+    if (unclaimed && info.ssi_signo == kAbandonSignal) return kUnclaimedExitCode;
+    if (unclaimed && info.ssi_signo == kClaimSignal) {
+      unclaimed = 0;
+      if (timerfd_settime(waits[1].fd, 0, &lifetime, NULL) != 0) return 1;
+    }
     /* A sender outside the PID namespace has the PID 0. `kill 1` in the sandbox does nothing. */
-    if (info.ssi_signo == SIGTERM && info.ssi_pid == 0) return 0;
+    if (info.ssi_signo == SIGTERM && info.ssi_pid == 0) return unclaimed ? kUnclaimedExitCode : 0;
     while (waitpid(-1, NULL, WNOHANG) > 0) {
     }
   }

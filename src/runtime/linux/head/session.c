@@ -132,10 +132,11 @@ static void begin_session(char** w) {
   struct session_place place = {w[0], w[1], w[2], (int)syscall(SYS_pidfd_open, atoi(w[3]), 0)};
   /* If the process in kInside still exists, its PID has not been reused. */
   if (place.container < 0 || faccessat(kInside, "stat", F_OK, 0) != 0) _exit(1);
-  struct pollfd waits[] = {{.fd = kClient, .events = POLLIN},
-                           {.fd = place.container, .events = POLLIN}};
-  if (poll(waits, 2, -1) < 0 || waits[1].revents != 0) _exit(1);
-  if (read_request(&request) != 0) end_session("read the request");
+  if (await_request(&place, &request) != 0) end_session("read the request");
+  if (strcmp(value_of(&request, "op"), "reserve") == 0) {
+    reserve_sandbox(&place, &request);
+    if (await_request(&place, &request) != 0) end_session("read the request");
+  }
   const char* op = value_of(&request, "op");
   if (strcmp(op, "list") == 0) list_commands(place.commands_dir);
   if (strcmp(op, "attach") == 0) attach_command(place.commands_dir, atol(value_of(&request, "id")));

@@ -6,6 +6,7 @@
 #ifndef SKIFF_SESSION_H
 #define SKIFF_SESSION_H
 
+#include <signal.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -13,6 +14,9 @@
 #include "session_protocol.h"
 
 enum { kClient = 0 };
+
+/* To the first process of a pool's sandbox: its lifetime begins, or it is to exit. */
+enum { kClaimSignal = SIGUSR1, kAbandonSignal = SIGUSR2 };
 
 /* KEY=VALUE words, each ended by a zero byte. */
 /* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
@@ -67,6 +71,12 @@ int call_command(const char* commands_dir, long id, const char* text, int fd);
 
 /* Runs the request "exec" and exits. Returns only in the keeper, with the command's cgroup. */
 char* supervise_command(const struct session_place* place, const struct request* request);
+
+/* As read_request, but exits if the container ends first. */
+int await_request(const struct session_place* place, struct request* request);
+
+/* Serves the request "reserve". Returns once the client has claimed the sandbox; else exits. */
+void reserve_sandbox(const struct session_place* place, struct request* request);
 
 /* Serves file requests in the container, and exits. */
 _Noreturn void serve_files(void);

@@ -10,6 +10,8 @@
  *   op=attach   id. As exec, beginning with the output that a background command has kept.
  *   op=list     A kFrameEntry for each background command, then kFrameOk.
  *   op=connect  port. After kFrameOk the stream is the TCP connection, without frames.
+ *   op=reserve  For a sandbox of a pool, which ends if the stream does before the next request.
+ *     op=claim    Begins the sandbox's lifetime. After kFrameOk the session is as a new one.
  *   op=files    user. Further requests follow, each answered last by kFrameOk or kFrameFailure:
  *     op=stat     path. A kFrameEntry.
  *     op=readdir  path. A kFrameEntry for each file.
@@ -46,7 +48,8 @@ enum {
   /* A client sends at most this much stdin ahead of its credits. The shim can therefore always
    * read, and sees a signal or a hang-up although the command does not read. */
   kInputWindowBytes = 256 << 10,
-  kLifetimeExitCode = 124 /* Of a sandbox's init process, when the lifetime has ended. */
+  kLifetimeExitCode = 124, /* Of a sandbox's init process, when the lifetime has ended, */
+  kUnclaimedExitCode = 123 /* and when it was in a pool and nobody has claimed it. */
 };
 
 #endif
