@@ -77,7 +77,7 @@ class DiskLimits(RealPodTest):
         uid = self.cluster.create(manifest)["metadata"]["uid"]
         output_of(self.cluster, "keeper")
         eventually(lambda: has_loop_device(uid), False)
-        [record] = self.directory.glob(f"data/**/linux/{uid}/main.0/termination")
+        [record] = self.directory.glob(f"data/nodes/*/linux/{uid}/main.0/termination")
         self.assertEqual(record.read_text(), "bye\n")
 
     def test_inputs_reach_a_user_namespace_below_another_users_private_directory(self):
