@@ -1,4 +1,5 @@
-// Sandboxes beside podman, crun and cp. sandboxes.py does the work.
+// Sandboxes beside podman, crun and cp, and the start of pods beside bubblewrap. sandboxes.py and
+// pod_start.py do the work.
 #include <unistd.h>
 
 #include "absl/strings/str_cat.h"
@@ -8,17 +9,17 @@
 namespace skiff::bench {
 namespace {
 
-absl::StatusOr<Result> MeasureSandboxes(const char* name, const char* peer, int rounds) {
+absl::StatusOr<Result> MeasureSandboxes(const char* name, const char* peer, int rounds,
+                                        const char* script = "sandboxes.py") {
   if (geteuid() != 0) return absl::PermissionDeniedError("a strict sandbox needs root");
   const Scratch scratch;
-  const ScriptRun run(
-      "sandboxes.py",
-      {"unshare", "--net", "--mount", "env",
-       absl::StrCat("PYTHONPATH=", SKIFF_SOURCE_DIR, "/bindings/python"),
-       absl::StrCat("SKIFF_LIBRARY=", SKIFF_BINARY_DIR, "/libskiff.so"), "/usr/bin/python3", "-B",
-       absl::StrCat(SKIFF_SOURCE_DIR, "/bench/sandboxes.py"), name, scratch.path(),
-       absl::StrCat(rounds)},
-      scratch);
+  const ScriptRun run(script,
+                      {"unshare", "--net", "--mount", "env",
+                       absl::StrCat("PYTHONPATH=", SKIFF_SOURCE_DIR, "/bindings/python"),
+                       absl::StrCat("SKIFF_LIBRARY=", SKIFF_BINARY_DIR, "/libskiff.so"),
+                       "/usr/bin/python3", "-B", absl::StrCat(SKIFF_SOURCE_DIR, "/bench/", script),
+                       name, scratch.path(), absl::StrCat(rounds)},
+                      scratch);
   Result result;
   result.figures = run.Values("skiff ");
   result.peer_name = peer;
@@ -38,6 +39,18 @@ absl::StatusOr<Result> SandboxExec(const Options& options) {
 }
 absl::StatusOr<Result> SandboxFiles(const Options& options) {
   return MeasureSandboxes("files", "cp", options.rounds);
+}
+absl::StatusOr<Result> BwrapJob(const Options& options) {
+  return MeasureSandboxes("job", "bwrap --unshare-all", options.rounds, "pod_start.py");
+}
+absl::StatusOr<Result> BwrapJobRate(const Options& options) {
+  return MeasureSandboxes("job-rate", "bwrap --unshare-all", options.rounds, "pod_start.py");
+}
+absl::StatusOr<Result> BwrapSandbox(const Options& options) {
+  return MeasureSandboxes("sandbox", "bwrap --unshare-all", options.rounds, "pod_start.py");
+}
+absl::StatusOr<Result> BwrapPool(const Options& options) {
+  return MeasureSandboxes("pool", "bwrap --unshare-all", options.rounds, "pod_start.py");
 }
 
 }  // namespace skiff::bench
