@@ -63,7 +63,8 @@ class SandboxPool:
         self.size = size
         self.namespace = given.get("namespace") or client.namespace
         out = ctypes.c_void_p()
-        client._call(lib.skiff_sandbox_pool_open, text(self.namespace), text(image), encode(given),
+        client._call(lib.skiff_sandbox_pool_open, text(self.namespace), text(image),
+                     encode(client, given, self.namespace),
                      max(number(size, 64), 0), milliseconds(max_idle), ctypes.byref(out))
         self._handle = Handle(out, lambda: errors.UnavailableError("the sandbox pool is closed"))
         weakref.finalize(self, free_handle, self._handle,
