@@ -1,5 +1,7 @@
 #include "raft/log_floor.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "absl/strings/string_view.h"
@@ -43,6 +45,30 @@ class DropFactory final : public rocksdb::CompactionFilterFactory {
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> DropsBelow(std::shared_ptr<LogFloor> floor) {
   return std::make_shared<DropFactory>(std::move(floor));
+}
+
+// Not DeleteFilesInRange: a compaction reports a failed write of the MANIFEST as a background
+// error, from which the storage resumes when the disk has room again.
+rocksdb::Status DropFilesBelow(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* log, Index floor) {
+  constexpr uint64_t kWorthwhileBytes = 8 << 20;
+  std::string floor_key;
+  PutBigEndian(floor, &floor_key);
+  rocksdb::ColumnFamilyMetaData family;
+  db->GetColumnFamilyMetaData(log, &family);
+  uint64_t bytes = 0;
+  std::string last_key;
+  for (const rocksdb::LevelMetaData& level : family.levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files) {
+      if (file.largestkey > floor_key) continue;
+      bytes += file.size;
+      last_key = std::max(last_key, file.largestkey);
+    }
+  }
+  if (bytes < kWorthwhileBytes) return rocksdb::Status::OK();
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  const rocksdb::Slice end(last_key);
+  return db->CompactRange(options, log, nullptr, &end);
 }
 
 }  // namespace skiff::raft

@@ -9,6 +9,7 @@
 
 #include "raft/types.h"
 #include "rocksdb/compaction_filter.h"
+#include "rocksdb/db.h"
 
 namespace skiff::raft {
 
@@ -17,5 +18,10 @@ using LogFloor = std::atomic<Index>;
 
 // For the log's family, whose keys are big-endian indices.
 std::shared_ptr<rocksdb::CompactionFilterFactory> DropsBelow(std::shared_ptr<LogFloor> floor);
+
+// The files of the log do not overlap, so RocksDB moves them to its last level without rewriting
+// them, and would keep them there. This compacts away those that end at or below `floor`, once they
+// add up to some megabytes. Blocks while it reads them.
+rocksdb::Status DropFilesBelow(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* log, Index floor);
 
 }  // namespace skiff::raft

@@ -260,8 +260,9 @@ absl::Status RocksdbStorage::OpenDatabase(bool read_only) {
     if (name == "log") {
       family.compaction_filter_factory = DropsBelow(floor_);
       family.compression = rocksdb::kNoCompression;  // Nothing stays in it for long.
-      // More than the log is long: most entries are compacted away before they leave memory.
-      family.write_buffer_size = 48 << 20;
+      // The buffer is resident. A larger one would let more entries be compacted away before they
+      // leave memory.
+      family.write_buffer_size = 8 << 20;
       // They come in order: each goes in behind the last, without a search. (With this, ranges
       // cannot be deleted: RocksDB looks for their place behind a key.)
       family.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
@@ -608,6 +609,12 @@ absl::Status RocksdbStorage::WriteToDatabase(const DiskWrite& write) {
 
 absl::Status RocksdbStorage::WriteCheckpoint(const Checkpoint& checkpoint,
                                              const std::vector<Row>& rows) {
+  return StreamCheckpoint(checkpoint, [&rows](absl::FunctionRef<void(const Row&)> add) {
+    for (const Row& row : rows) add(row);
+  });
+}
+
+absl::Status RocksdbStorage::StreamCheckpoint(const Checkpoint& checkpoint, RowSource rows) {
   if (on_reserve_) return DiskFullError(dir_);  // It may stand for entries that RocksDB lacks.
   const Row first = CheckpointRow(checkpoint);
   // A start removes what ends like this.
@@ -616,12 +623,15 @@ absl::Status RocksdbStorage::WriteCheckpoint(const Checkpoint& checkpoint,
     MutexLock lock(&resume_mutex_);
     if (read_only_) return rocksdb::Status::NoSpace();
     if (!resumed_) return IngestRows(db_.get(), rows_family_, path, first, rows);
-    rocksdb::WriteBatch batch(BytesOf(rows));
+    rocksdb::WriteBatch batch;
     PutRow(rows_family_, first, &batch);
-    PutRows(rows_family_, rows, &batch);
+    rows([&](const Row& row) { PutRow(rows_family_, row, &batch); });
     return SyncedWrite(&batch);
   }));
   floor_->store(checkpoint.index);
+  MutexLock lock(&resume_mutex_);
+  // The checkpoint stands even if this fails, and the next one tries again.
+  if (!read_only_) DropFilesBelow(db_.get(), log_, checkpoint.index).PermitUncheckedError();
   return absl::OkStatus();
 }
 

@@ -32,6 +32,7 @@
 #include "base/mutex.h"
 #include "raft/log_floor.h"
 #include "raft/reserve_log.h"
+#include "raft/rows_file.h"
 #include "raft/storage.h"
 #include "rocksdb/db.h"
 #include "rocksdb/write_batch.h"
@@ -73,6 +74,8 @@ class RocksdbStorage final : public Storage {
                     absl::FunctionRef<absl::Status(Entry entry)> visit) const override;
   absl::Status Write(const DiskWrite& write) override;
   absl::Status WriteCheckpoint(const Checkpoint& checkpoint, const std::vector<Row>& rows) override;
+  // The same, for rows that are encoded one at a time and so need not all be in memory.
+  absl::Status StreamCheckpoint(const Checkpoint& checkpoint, RowSource rows);
   absl::Status Stage(const std::vector<Row>& rows, bool first) override;
   absl::Status Install(const Checkpoint& checkpoint, const HardState& hard_state) override;
   int64_t DiskBytes() const override;

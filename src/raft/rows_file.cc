@@ -15,22 +15,21 @@ Status Add(const Row& row, rocksdb::SstFileWriter* writer) {
 }
 
 Status WriteFile(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family, const std::string& path,
-                 const Row& first, const std::vector<Row>& rows,
-                 rocksdb::ExternalSstFileInfo* info) {
+                 const Row& first, RowSource rows, rocksdb::ExternalSstFileInfo* info) {
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(db->GetDBOptions()), db->GetOptions(family),
                                 family);
   Status status = writer.Open(path);
   if (status.ok()) status = Add(first, &writer);
-  for (auto row = rows.begin(); status.ok() && row != rows.end(); ++row) {
-    status = Add(*row, &writer);
-  }
+  rows([&](const Row& row) {
+    if (status.ok()) status = Add(row, &writer);
+  });
   return status.ok() ? writer.Finish(info) : status;
 }
 
 }  // namespace
 
 Status IngestRows(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family, const std::string& path,
-                  const Row& first, const std::vector<Row>& rows) {
+                  const Row& first, RowSource rows) {
   const absl::Cleanup remove = [&] { db->GetEnv()->DeleteFile(path).PermitUncheckedError(); };
   rocksdb::ExternalSstFileInfo info;
   const Status written = WriteFile(db, family, path, first, rows, &info);

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "raft/rocksdb_storage.h"
 #include "store/replica.h"
 #include "store/txn_codec.h"
 
@@ -64,13 +65,16 @@ void Replica::StartCheckpoint() {
       std::exchange(rows_bytes_, 0)});
   checkpointer_.Run(
       [this, pending] {
+        const auto encode = [&](absl::FunctionRef<void(const raft::Row&)> add) {
+          for (const auto& [key, object] : pending->rows) {
+            add({key, object == nullptr ? std::nullopt
+                                        : std::optional(EncodeRow(key, *object, options_.keys))});
+          }
+        };
+        if (database_ != nullptr) return database_->StreamCheckpoint(pending->checkpoint, encode);
         std::vector<raft::Row> rows;
         rows.reserve(pending->rows.size());
-        for (const auto& [key, object] : pending->rows) {
-          rows.push_back({key, object == nullptr
-                                   ? std::nullopt
-                                   : std::optional(EncodeRow(key, *object, options_.keys))});
-        }
+        encode([&rows](const raft::Row& row) { rows.push_back(row); });
         return storage_->WriteCheckpoint(pending->checkpoint, rows);
       },
       [this, pending](absl::Status result) {

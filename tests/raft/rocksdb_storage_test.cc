@@ -342,6 +342,27 @@ TEST_CASE("ManyCompactionsAndInstallsLeaveASmallDisk") {
   CHECK(storage->DiskBytes() < 6 << 20);
 }
 
+TEST_CASE("EntriesThatReachedATableFileGoWithALaterCheckpoint") {
+  constexpr Index kEntries = 60;  // Of 2 MiB, each in a file of its own.
+  const std::string data(2 << 20, 'x');
+  FastDir dir;
+  {
+    const auto storage = Open(dir.path());
+    for (Index i = 1; i <= kEntries; ++i) {
+      Write(storage.get(), Append({Data(1, i, data)}));
+      REQUIRE(storage->Flush().ok());
+      if (i > 6) REQUIRE(storage->WriteCheckpoint(At(i - 6, 1), {{"row", "1"}}).ok());
+    }
+    CHECK(storage->DiskBytes() < 50 << 20);
+  }
+  const auto storage = Open(dir.path());
+  CHECK(Load(storage.get()).log.size() == 6);
+  const absl::Status read = storage->Read(kEntries - 5, kEntries, [&](const Entry& entry) {
+    return entry.data == data ? absl::OkStatus() : absl::DataLossError("other data");
+  });
+  CHECK(read.ok());
+}
+
 TEST_CASE("StartsThatWriteNothingLeaveNothing") {
   TempDir dir;
   for (int start = 0; start < 3; ++start) Open(dir.path());
