@@ -171,4 +171,69 @@ size_t ObjectTree::Count(absl::string_view prefix) const {
   return count;
 }
 
+ObjectTree::Link ObjectTree::SliceOf(const Link& node, absl::string_view prefix, bool from_start,
+                                     bool to_end) {
+  if (node == nullptr || (from_start && to_end)) return node;
+  const int side = node->item->key().substr(0, prefix.size()).compare(prefix);
+  if (side != 0) return SliceOf(side < 0 ? node->right : node->left, prefix, from_start, to_end);
+  return Make(node->item, SliceOf(node->left, prefix, from_start, true),
+              SliceOf(node->right, prefix, true, to_end));
+}
+
+ObjectTree ObjectTree::Slice(absl::string_view prefix) const {
+  return ObjectTree(SliceOf(root_, prefix, false, false));
+}
+
+// The keys of a tree that are yet to be compared: a whole subtree, if there is one, and then the
+// item and the right subtree of each of its ancestors to the right.
+class ObjectTree::Cursor {
+ public:
+  explicit Cursor(const Link& root) : subtree_(root.get()) {}
+
+  const Node* subtree() const { return subtree_; }
+  size_t subtree_size() const { return subtree_ == nullptr ? 0 : subtree_->size; }
+  void SkipSubtree() { subtree_ = nullptr; }
+  void EnterSubtree() {
+    ancestors_.push_back(subtree_);
+    subtree_ = subtree_->left.get();
+  }
+
+  // Without a subtree: the next item, or null at the end.
+  const Item* item() const { return ancestors_.empty() ? nullptr : ancestors_.back()->item.get(); }
+  const api::ObjectPtr& TakeObject() {
+    const Node* node = ancestors_.back();
+    ancestors_.pop_back();
+    subtree_ = node->right.get();
+    return node->item->object;
+  }
+
+ private:
+  const Node* subtree_;
+  std::vector<const Node*> ancestors_;
+};
+
+void ObjectTree::Compare(
+    const ObjectTree& other,
+    absl::FunctionRef<void(const api::ObjectPtr& mine, const api::ObjectPtr& theirs)> visit) const {
+  const api::ObjectPtr absent;
+  Cursor a(root_);
+  Cursor b(other.root_);
+  while (true) {
+    if (a.subtree() != b.subtree()) {
+      (a.subtree_size() >= b.subtree_size() ? a : b).EnterSubtree();
+      continue;
+    }
+    a.SkipSubtree();
+    b.SkipSubtree();
+    if (a.item() == nullptr && b.item() == nullptr) return;
+    int order = a.item() == nullptr ? 1 : -1;
+    if (a.item() != nullptr && b.item() != nullptr) {
+      order = a.item()->key().compare(b.item()->key());
+    }
+    const api::ObjectPtr& mine = order <= 0 ? a.TakeObject() : absent;
+    const api::ObjectPtr& theirs = order >= 0 ? b.TakeObject() : absent;
+    if (mine != theirs) visit(mine, theirs);
+  }
+}
+
 }  // namespace skiff::store

@@ -43,8 +43,18 @@ class ObjectTree {
       absl::FunctionRef<bool(absl::string_view key, const api::ObjectPtr& object)> visit) const;
   // How many keys begin with `prefix`.
   size_t Count(absl::string_view prefix) const;
+  // Returns the tree of the keys that begin with `prefix`, in O(log n). It keeps no other object
+  // alive. It is no deeper than this tree but may be unbalanced, so it must only be read.
+  ObjectTree Slice(absl::string_view prefix) const;
+  // Calls `visit` in key order for each key whose object in `other` is not the same pointer as in
+  // this tree; an absent object is null. Skips what the trees share, so the cost for two versions
+  // of one tree is O(log n) for each change between them.
+  void Compare(const ObjectTree& other,
+               absl::FunctionRef<void(const api::ObjectPtr& mine, const api::ObjectPtr& theirs)>
+                   visit) const;
 
  private:
+  class Cursor;
   // How many hold it.
   struct Counted {
     mutable std::atomic<uint32_t> holders = 0;
@@ -104,6 +114,8 @@ class ObjectTree {
   // holds may be taken out of it and changed.
   static Link Insert(Link& place, bool ours, const ItemPtr& item, api::ObjectPtr* previous);
   static Link Erase(const Link& node, absl::string_view key);
+  // `from_start`, `to_end`: no key of `node` is before the range of `prefix`; none is after it.
+  static Link SliceOf(const Link& node, absl::string_view prefix, bool from_start, bool to_end);
   static Link EraseFirst(const Link& node);
   static Link Glue(const Link& left, const Link& right);
   static bool Visit(const Node* node, absl::string_view from,

@@ -321,16 +321,19 @@ TEST_CASE("AddressesAreDrawnUntilThereAreNone") {
   const api::IpNetwork small = *api::IpNetwork::ParseLoosely("10.1.0.0/27");
   Rng rng(1);
   std::set<std::string> taken;
+  const auto is_taken = [&taken](const std::string& ip) { return taken.contains(ip); };
   for (int i = 0; i < 30; ++i) {
-    const std::string ip = DrawAddress(*snapshot, small, taken, &rng);
+    const std::string ip = DrawAddress(*snapshot, small, is_taken, &rng);
     // People choose from the lower half.
     CHECK((i < 15) == (api::IpAddress::ParseLoosely(ip)->bytes[15] >= 16));
     CHECK(taken.insert(ip).second);
   }
   CHECK(taken.contains("10.1.0.1"));
   CHECK(taken.contains("10.1.0.30"));
-  CHECK(DrawAddress(*snapshot, small, taken, &rng).empty());
-  CHECK(DrawAddress(*snapshot, *api::IpNetwork::ParseLoosely("10.1.0.0/32"), {}, &rng).empty());
+  CHECK(DrawAddress(*snapshot, small, is_taken, &rng).empty());
+  taken.clear();
+  CHECK(
+      DrawAddress(*snapshot, *api::IpNetwork::ParseLoosely("10.1.0.0/32"), is_taken, &rng).empty());
 }
 
 TEST_CASE("AnAddressThatAServiceNamesMustBeFree") {

@@ -137,4 +137,38 @@ TEST_CASE("SnapshotsScanAndCountByPrefix") {
   CHECK(snapshot.Count("") == 6);
 }
 
+TEST_CASE("SlicesOfAnyTwoVersionsDifferWhereTheirModelsDo") {
+  using Changes = std::vector<std::pair<api::ObjectPtr, api::ObjectPtr>>;
+  Rng rng(1);
+  std::vector<std::pair<ObjectTree, Model>> versions(1);
+  for (int step = 0; step < 1000; ++step) {
+    auto [tree, model] = versions.back();
+    const std::string key = absl::StrCat(rng.Below(4), "/", rng.Below(60));
+    if (rng.Below(3) == 0) {
+      tree = tree.Without(key);
+      model.erase(key);
+    } else {
+      tree = tree.With(key, model[key] = api::Object::Make(Map("a", "1")));
+    }
+    versions.emplace_back(tree, model);
+    const size_t back = rng.Below(step % 2 == 0 ? 2 : versions.size());
+    auto [other_tree, other_model] = versions[versions.size() - 1 - back];
+    const std::string prefix = key.substr(0, rng.Below(4));
+    for (const auto& entry : model) other_model.try_emplace(entry.first);
+    Changes expected;
+    std::vector<std::string> keys;
+    for (const auto& [name, theirs] : other_model) {
+      if (!name.starts_with(prefix)) continue;
+      if (model[name] != nullptr) keys.push_back(name);
+      if (model[name] != theirs) expected.emplace_back(model[name], theirs);
+    }
+    REQUIRE(KeysFrom(tree.Slice(prefix), "") == keys);
+    Changes found;
+    tree.Slice(prefix).Compare(other_tree.Slice(prefix), [&](const auto& mine, const auto& theirs) {
+      found.emplace_back(mine, theirs);
+    });
+    REQUIRE(found == expected);
+  }
+}
+
 }  // namespace skiff::store

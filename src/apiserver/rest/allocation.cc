@@ -3,9 +3,11 @@
 #include <optional>
 #include <set>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
+#include "apiserver/rest/claim_index.h"
 #include "apiserver/rest/planner.h"
 #include "apiserver/rest/server.h"
 #include "apiserver/rest/service_network.h"
@@ -18,6 +20,7 @@ namespace {
 constexpr size_t kRemembered = 512;
 // Enough that services which are made at the same time seldom meet in one.
 constexpr uint32_t kClaimLeases = 16;
+constexpr char kClaimLeasePrefix[] = "service-claims-";
 
 template <typename T>
 void Remember(T value, std::deque<T>* recent) {
@@ -35,65 +38,59 @@ std::optional<T> ReuseOldest(std::deque<T>* recent, IsFree is_free) {
   return recent->back();
 }
 
-void ForEachService(const store::Snapshot& snapshot,
-                    absl::FunctionRef<void(const corev1::ServiceSpec&)> visit) {
-  snapshot.Scan(store::Prefix(api::ResourceOf<corev1::Service>()), "",
-                [&](absl::string_view, const api::ObjectPtr& object) {
-                  visit(object->As<corev1::Service>().spec());
-                  return true;
-                });
-}
-
 }  // namespace
 
 absl::StatusOr<std::string> Server::AllocateClusterIp(const store::Snapshot& snapshot, bool ipv6) {
-  std::set<std::string> taken;
-  ForEachService(snapshot, [&](const corev1::ServiceSpec& spec) {
-    for (std::string& ip : ClusterIpsOf(spec)) taken.insert(std::move(ip));
+  const std::vector<api::IpNetwork> networks = ServiceNetworks(snapshot, network_.service_cidr);
+  std::optional<std::string> found;
+  claims_->Read(snapshot, [&](ClaimIndex::IsTaken is_taken) {
+    MutexLock lock(&mutex_);
+    const auto is_taken_or_recent = [&, &recent = recent_ips_](const std::string& ip) {
+      return is_taken(ip) || absl::c_linear_search(recent, ip);
+    };
+    for (const api::IpNetwork& network : networks) {
+      if (network.address.is_v4 == ipv6) continue;
+      std::string ip = DrawAddress(snapshot, network, is_taken_or_recent, &rng_);
+      if (ip.empty()) continue;
+      Remember(ip, &recent_ips_);
+      found = std::move(ip);
+      return;
+    }
+    found = ReuseOldest(&recent_ips_, [&](const std::string& ip) {
+      return absl::StrContains(ip, ':') == ipv6 && !is_taken(ip) && !IsReserved(snapshot, ip) &&
+             IsServiceAddress(snapshot, network_.service_cidr, *api::IpAddress::ParseLoosely(ip));
+    });
   });
-  MutexLock lock(&mutex_);
-  std::set<std::string> unwritten;
-  for (const std::string& ip : recent_ips_) {
-    if (taken.insert(ip).second) unwritten.insert(ip);
-  }
-  for (const api::IpNetwork& network : ServiceNetworks(snapshot, network_.service_cidr)) {
-    if (network.address.is_v4 == ipv6) continue;
-    std::string ip = DrawAddress(snapshot, network, taken, &rng_);
-    if (ip.empty()) continue;
-    Remember(ip, &recent_ips_);
-    return ip;
-  }
-  const auto reused = ReuseOldest(&recent_ips_, [&](const std::string& ip) {
-    return absl::StrContains(ip, ':') == ipv6 && unwritten.contains(ip) &&
-           !IsReserved(snapshot, ip) &&
-           IsServiceAddress(snapshot, network_.service_cidr, *api::IpAddress::ParseLoosely(ip));
-  });
-  if (reused) return *reused;
+  if (found) return *std::move(found);
   return absl::ResourceExhaustedError(
       "every address for services is taken: add a network to them with a ServiceCIDR");
 }
 
 absl::StatusOr<int32_t> Server::AllocateNodePort(const store::Snapshot& snapshot) {
-  std::set<int32_t> taken;
-  ForEachService(snapshot, [&](const corev1::ServiceSpec& spec) {
-    for (const corev1::ServicePort& port : spec.ports()) taken.insert(port.node_port());
-    taken.insert(spec.health_check_node_port());
+  std::optional<int32_t> found;
+  claims_->Read(snapshot, [&](ClaimIndex::IsTaken is_taken) {
+    const auto is_free = [&](int32_t port) { return !is_taken(absl::StrCat(port)); };
+    MutexLock lock(&mutex_);
+    const int32_t count = network_.last_node_port - network_.first_node_port + 1;
+    const auto start = static_cast<int32_t>(rng_.Below(count));
+    for (int32_t i = 0; i < count; ++i) {
+      const int32_t port = network_.first_node_port + (start + i) % count;
+      if (!is_free(port) || absl::c_linear_search(recent_ports_, port)) continue;
+      Remember(port, &recent_ports_);
+      found = port;
+      return;
+    }
+    found = ReuseOldest(&recent_ports_, is_free);
   });
-  MutexLock lock(&mutex_);
-  const std::set<int32_t> recent(recent_ports_.begin(), recent_ports_.end());
-  const int32_t count = network_.last_node_port - network_.first_node_port + 1;
-  const auto start = static_cast<int32_t>(rng_.Below(count));
-  for (int32_t i = 0; i < count; ++i) {
-    const int32_t port = network_.first_node_port + (start + i) % count;
-    if (taken.contains(port) || recent.contains(port)) continue;
-    Remember(port, &recent_ports_);
-    return port;
-  }
-  const auto reused =
-      ReuseOldest(&recent_ports_, [&](int32_t port) { return !taken.contains(port); });
-  if (reused) return *reused;
+  if (found) return *found;
   return absl::ResourceExhaustedError(
       absl::StrCat("every node port of ", network_.NodePortRange(), " is taken"));
+}
+
+bool IsClaimLease(absl::string_view key) {
+  static const auto* const kPrefix = new std::string(
+      store::Key(api::ResourceOf<coordinationv1::Lease>(), "kube-system", kClaimLeasePrefix));
+  return absl::StartsWith(key, *kPrefix);
 }
 
 // Two services that are planned at the same time, by one member or two, must not be stored with one
@@ -111,7 +108,7 @@ void Planner::GuardClaims(const google::protobuf::Message& now,
     if (!before.contains(claim)) leases.insert(hash % kClaimLeases);
   }
   for (const uint32_t number : leases) {
-    const std::string name = absl::StrCat("service-claims-", number);
+    const std::string name = absl::StrCat(kClaimLeasePrefix, number);
     const std::string key =
         store::Key(api::ResourceOf<coordinationv1::Lease>(), "kube-system", name);
     const api::ObjectPtr found = Find(key);

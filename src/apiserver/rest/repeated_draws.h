@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "apiserver/rest/claim_index.h"
 #include "apiserver/rest/strategy.h"
 
 namespace skiff::apiserver {
@@ -31,9 +32,12 @@ class RepeatedDraws {
     env->name_suffix = [this, make = std::move(env->name_suffix)](int length) {
       return suffixes_.Next([&] { return make(length); });
     };
-    env->allocate_cluster_ip = ips_.OverFree(snapshot, std::move(env->allocate_cluster_ip));
-    env->allocate_cluster_ipv6 = ipv6s_.OverFree(snapshot, std::move(env->allocate_cluster_ipv6));
-    env->allocate_node_port = ports_.OverFree(snapshot, std::move(env->allocate_node_port));
+    env->allocate_cluster_ip =
+        ips_.OverFree(snapshot, env->claims, std::move(env->allocate_cluster_ip));
+    env->allocate_cluster_ipv6 =
+        ipv6s_.OverFree(snapshot, env->claims, std::move(env->allocate_cluster_ipv6));
+    env->allocate_node_port =
+        ports_.OverFree(snapshot, env->claims, std::move(env->allocate_node_port));
     env->once = [this](const std::string& key, absl::FunctionRef<std::string()> make) {
       const auto [at, added] = texts_.try_emplace(key);
       if (added) at->second = make();
@@ -57,26 +61,21 @@ class RepeatedDraws {
       next = 0;
       return [this, make = std::move(make)] { return Next(make); };
     }
-    std::function<T()> OverFree(const store::Snapshot& snapshot, std::function<T()> make) {
+    std::function<T()> OverFree(const store::Snapshot& snapshot, ClaimIndex* claims,
+                                std::function<T()> make) {
       next = 0;
-      return [this, &snapshot, make = std::move(make)] {
-        if (next < known.size() && !IsFree(snapshot, known[next])) known[next] = make();
+      return [this, &snapshot, claims, make = std::move(make)] {
+        if (next < known.size() && !IsFree(snapshot, claims, known[next])) known[next] = make();
         return Next(make);
       };
     }
   };
 
   template <typename T>
-  static bool IsFree(const store::Snapshot& snapshot, const absl::StatusOr<T>& drawn) {
+  static bool IsFree(const store::Snapshot& snapshot, ClaimIndex* claims,
+                     const absl::StatusOr<T>& drawn) {
     if (!drawn.ok()) return false;
-    const std::string claim = absl::StrCat(*drawn);
-    bool free = true;
-    snapshot.Scan(store::Prefix(api::ResourceOf<corev1::Service>()), "",
-                  [&](absl::string_view, const api::ObjectPtr& service) {
-                    free = !ClaimsOf(service->As<corev1::Service>()).contains(claim);
-                    return free;
-                  });
-    return free;
+    return claims->Holders(snapshot, {absl::StrCat(*drawn)}).empty();
   }
 
   std::optional<absl::Time> now_;

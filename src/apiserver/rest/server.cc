@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -13,6 +14,7 @@
 #include "api/scale.h"
 #include "api/versions.h"
 #include "apiserver/rest/apply.h"
+#include "apiserver/rest/claim_index.h"
 #include "apiserver/rest/component_status.h"
 #include "base/status.h"
 #include "client/commit_in_steps.h"
@@ -22,6 +24,10 @@ namespace {
 
 // How often a write is planned anew when others get in between, before the client must decide.
 constexpr int kAttempts = 16;
+// Services that share nothing but a Lease of claims are no conflict for the client to decide on.
+constexpr int kClaimAttempts = 1000;
+// Of the writes that have lost such a Lease, so many try again at a time. There are 16 Leases.
+constexpr uint32_t kClaimRetryLanes = 8;
 
 client::Write CopyOf(const client::Write& write) {
   client::Write copy;
@@ -52,6 +58,15 @@ bool IsConditionalPodStatus(const client::Write& write) {
   const metav1::ObjectMeta* meta = api::MetaOf(*write.object);
   uint64_t revision = 0;
   return meta != nullptr && absl::SimpleAtoi(meta->resource_version(), &revision) && revision != 0;
+}
+
+// Returns the indexes of the preconditions on the Leases of claims.
+std::vector<size_t> ClaimGuardsOf(const store::Txn& txn) {
+  std::vector<size_t> out;
+  for (size_t i = 0; i < txn.preconditions.size(); ++i) {
+    if (IsClaimLease(txn.preconditions[i].key)) out.push_back(i);
+  }
+  return out;
 }
 
 bool IsNewer(const absl::StatusOr<api::ObjectPtr>& now, const api::Object& before) {
@@ -99,6 +114,9 @@ struct Server::Attempt {
   Executor* reply_on;
   client::Callback<Written> done;
   int tries = 0;
+  std::vector<size_t> claim_guards;  // The last plan's preconditions on the Leases of claims.
+  int lost_claims = 0;
+  std::string claim_lane;  // The turn that it takes once it has lost one of them.
   bool planned = false;
   std::vector<std::string> warnings;  // Of the last plan.
   std::string turn;  // The namespace whose quotas it spends of, once nobody else does.
@@ -168,6 +186,7 @@ Server::Server(store::Store* store, const Clock* clock, Rng rng, AdmissionPlugin
       clock_(clock),
       plugins_(std::move(plugins)),
       webhooks_(std::move(https)),
+      claims_(std::make_shared<ClaimIndex>()),
       rng_(rng) {
   SetAuthorizer(WithRoles(std::make_shared<AdminAuthorizer>()));
   SetTokens(std::make_shared<AccountTokens>());
@@ -176,6 +195,7 @@ Server::Server(store::Store* store, const Clock* clock, Rng rng, AdmissionPlugin
 void Server::StartOver(Rng rng) {
   MutexLock lock(&mutex_);
   rng_ = rng;
+  claim_retries_ = 0;
   recent_ips_.clear();
   recent_ports_.clear();
   pinned_.clear();
@@ -192,6 +212,7 @@ Env Server::MakeEnv() {
   env.plugins = &plugins_;
   env.catalogue = &catalogue_;
   env.network = &network_;
+  env.claims = claims_.get();
   env.authorizer = authorizer_.load();
   env.tokens = tokens_.load();
   env.new_uid = [this] { return NewUid(); };
@@ -304,6 +325,7 @@ void Server::Try(const std::shared_ptr<Attempt>& attempt) {
     if (!turns_.Take(home, [this, attempt] { Try(attempt); })) return;
     attempt->turn = home;
   }
+  attempt->claim_guards = ClaimGuardsOf(txn);
   auto commit = [this, attempt, txn = std::move(txn), outcomes = planner.TakeOutcomes()]() mutable {
     store_->Commit(std::move(txn), [this, attempt, outcomes = std::move(outcomes)](
                                        absl::StatusOr<store::TxnResult> result) mutable {
@@ -331,6 +353,11 @@ void Server::OnCommitted(const std::shared_ptr<Attempt>& attempt,
   if (!result->applied) {
     // Somebody was faster. Planned anew, it either fits or says exactly what is wrong.
     if (attempt->lone_create || attempt->lone_status) return Finish(attempt, WhyLost(*attempt));
+    if (!attempt->options.once &&
+        absl::c_linear_search(attempt->claim_guards, result->failed_precondition) &&
+        ++attempt->lost_claims < kClaimAttempts) {
+      return RetryClaim(attempt);
+    }
     if (!attempt->options.once && ++attempt->tries < kAttempts) return Try(attempt);
     return Finish(attempt, api::Conflict(*attempt->resource, attempt->name,
                                          "too many concurrent writers; try again"));
@@ -341,6 +368,18 @@ void Server::OnCommitted(const std::shared_ptr<Attempt>& attempt,
                                                 : result->objects[outcome.op];
   }
   Conclude(attempt, result->revision, std::move(outcomes));
+}
+
+void Server::RetryClaim(const std::shared_ptr<Attempt>& attempt) {
+  if (attempt->turn.empty()) {
+    if (attempt->claim_lane.empty()) {
+      // No namespace has a slash in its name.
+      attempt->claim_lane = absl::StrCat("claims/", claim_retries_++ % kClaimRetryLanes);
+    }
+    if (!turns_.Take(attempt->claim_lane, [this, attempt] { RetryClaim(attempt); })) return;
+    attempt->turn = attempt->claim_lane;
+  }
+  Try(attempt);
 }
 
 void Server::Conclude(const std::shared_ptr<Attempt>& attempt, uint64_t revision,

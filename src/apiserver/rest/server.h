@@ -11,6 +11,7 @@
 // their way.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -307,6 +308,8 @@ class Server final : public client::Client {
   absl::StatusOr<std::string> AllocateClusterIp(const store::Snapshot& snapshot, bool ipv6);
   absl::StatusOr<int32_t> AllocateNodePort(const store::Snapshot& snapshot);
   void Try(const std::shared_ptr<Attempt>& attempt);
+  // Plans again a write that has lost a claim's Lease to another Service.
+  void RetryClaim(const std::shared_ptr<Attempt>& attempt);
   void TryConnect(const std::shared_ptr<Connecting>& connecting);
   // Asks all that is open. `then` is called on any thread, maybe from within the call, when all
   // have answered or failed. kUnavailable: by CancelWebhooks; kDeadlineExceeded: there is no more
@@ -364,6 +367,8 @@ class Server final : public client::Client {
   SharedSlot<AggregatedApis> aggregated_;
   Turns turns_;  // Of writes that spend of a namespace's quotas, by its name.
   WebhookCaller webhooks_;
+  const std::shared_ptr<ClaimIndex> claims_;  // Locked before `mutex_`.
+  std::atomic<uint32_t> claim_retries_ = 0;
 
   Mutex mutex_;
   Rng rng_ ABSL_GUARDED_BY(mutex_);

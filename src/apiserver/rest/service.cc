@@ -10,6 +10,7 @@
 #include "api/service_port.h"
 #include "api/validation/addresses.h"
 #include "api/validation/field_errors.h"
+#include "apiserver/rest/claim_index.h"
 #include "apiserver/rest/service_families.h"
 #include "apiserver/rest/service_network.h"
 #include "apiserver/rest/strategy.h"
@@ -246,13 +247,12 @@ absl::Status CheckServiceClaims(const Env& env, const corev1::Service& service,
     }
   }
   if (addresses.empty() && ports.empty()) return absl::OkStatus();
-  env.snapshot->Scan(store::Prefix(api::ResourceOf<corev1::Service>()), "",
-                     [&](absl::string_view, const api::ObjectPtr& other) {
-                       if (other->meta().uid() != service.metadata().uid()) {
-                         AddClashes(addresses, ports, other->As<corev1::Service>().spec(), &errors);
-                       }
-                       return true;
-                     });
+  std::vector<std::string> claims = addresses;
+  for (const auto& [field, port] : ports) claims.push_back(absl::StrCat(port));
+  for (const api::Object* other : env.claims->Holders(*env.snapshot, claims)) {
+    if (other->meta().uid() == service.metadata().uid()) continue;
+    AddClashes(addresses, ports, other->As<corev1::Service>().spec(), &errors);
+  }
   if (errors.empty()) return absl::OkStatus();
   return api::Invalid(api::ResourceOf<corev1::Service>(), service.metadata().name(), errors);
 }

@@ -1,6 +1,7 @@
 #include "apiserver/rest/service_network.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_split.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
@@ -73,7 +74,7 @@ bool IsReserved(const store::Snapshot& snapshot, const std::string& ip) {
 }
 
 std::string DrawAddress(const store::Snapshot& snapshot, const api::IpNetwork& network,
-                        const std::set<std::string>& taken, Rng* rng) {
+                        absl::FunctionRef<bool(const std::string& ip)> is_taken, Rng* rng) {
   // Without the network's own address and that of all its hosts.
   const uint64_t end = HostsEnd(network);
   // As many as Kubernetes leaves to people (KEP-3070).
@@ -82,7 +83,7 @@ std::string DrawAddress(const store::Snapshot& snapshot, const api::IpNetwork& n
     const uint64_t start = first < last ? rng->Below(last - first) : 0;
     for (uint64_t i = 0; first + i < last; ++i) {
       std::string ip = HostOf(network, first + (start + i) % (last - first)).ToString();
-      if (!taken.contains(ip) && !IsReserved(snapshot, ip)) return ip;
+      if (!is_taken(ip) && !IsReserved(snapshot, ip)) return ip;
     }
     return "";
   };

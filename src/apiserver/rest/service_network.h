@@ -3,10 +3,10 @@
 // Threads: any.
 #pragma once
 
-#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "api/types.h"
 #include "api/validation/addresses.h"
 #include "base/rng.h"
@@ -30,9 +30,9 @@ std::vector<std::string> ClusterIpsOf(const corev1::ServiceSpec& spec);
 // Whether an IPAddress keeps it for something that is no service.
 bool IsReserved(const store::Snapshot& snapshot, const std::string& ip);
 
-// An address of the network that is neither in `taken` nor reserved; empty if there is none. The
+// An address of the network that is neither taken nor reserved; empty if there is none. The
 // lowest are given last: people choose from them.
 std::string DrawAddress(const store::Snapshot& snapshot, const api::IpNetwork& network,
-                        const std::set<std::string>& taken, Rng* rng);
+                        absl::FunctionRef<bool(const std::string& ip)> is_taken, Rng* rng);
 
 }  // namespace skiff::apiserver

@@ -25,6 +25,8 @@
 
 namespace skiff::apiserver {
 
+class ClaimIndex;
+
 // What preparing an object may ask for.
 struct Env {
   absl::Time now;
@@ -35,6 +37,7 @@ struct Env {
   const AdmissionPlugins* plugins = nullptr;
   const CustomCatalogue* catalogue = nullptr;
   const api::ClusterNetwork* network = nullptr;
+  ClaimIndex* claims = nullptr;
   // The version of a custom resource that is written; null of what every cluster has. Set by the
   // planner.
   CustomVersionPtr custom;
