@@ -142,7 +142,13 @@ class ObjectWithSharedParts {
 }  // namespace
 
 ObjectPtr MakeWithSharedParts(MessagePtr message) {
+  // Packing saves about 1 KiB, which is not worth copying a larger object.
+  constexpr size_t kLargestPackedBytes = 16 << 10;
   const auto* type = message->GetDescriptor();
+  if ((type == corev1::ConfigMap::descriptor() || type == corev1::Secret::descriptor()) &&
+      message->ByteSizeLong() <= kLargestPackedBytes) {
+    return Object::MakeWithPackedCopy(std::move(message));
+  }
   if (type != corev1::Pod::descriptor() && type != corev1::Node::descriptor()) {
     return Object::Make(std::move(message));
   }

@@ -71,16 +71,18 @@ void Informer::OnEvents(std::vector<WatchEvent> events) {
       for (const Handler& handler : handlers_) handler(nullptr, nullptr);
       continue;
     }
-    const std::string key = KeyOf(*event.object);
+    // Every handler reads the object, and most never read it again.
+    const api::ObjectPtr object = api::Object::Parsed(event.object);
+    const std::string key = KeyOf(*object);
     unseen_.erase(key);
     if (!starting_) revision_ = std::max(revision_, event.revision);
-    Apply(key, event.type == EventType::kDeleted ? nullptr : event.object);
+    Apply(key, event.type == EventType::kDeleted ? nullptr : object);
   }
 }
 
 void Informer::Apply(const std::string& key, const api::ObjectPtr& now) {
-  const auto it = objects_.find(key);
-  const api::ObjectPtr before = it == objects_.end() ? nullptr : it->second;
+  const auto it = objects_.lower_bound(key);
+  const api::ObjectPtr before = it == objects_.end() || it->first != key ? nullptr : it->second;
   if (before == nullptr && now == nullptr) return;
   if (before != nullptr && now != nullptr && before->revision() == now->revision()) return;
   const bool same_owners = before != nullptr && now != nullptr && SameOwnerUids(*before, *now);
@@ -99,15 +101,17 @@ void Informer::Apply(const std::string& key, const api::ObjectPtr& now) {
       for (const auto& owner : now->meta().owner_references()) owned_[owner.uid()].insert(key);
     }
     if (before == nullptr) {
-      objects_.emplace(key, now);
+      objects_.emplace_hint(it, key, api::Object::Packed(now));
     } else {
-      it->second = now;
+      it->second = api::Object::Packed(now);
     }
   }
-  const bool was_free = before != nullptr && !IsControlled(*before);
-  const bool is_free = now != nullptr && !IsControlled(*now);
-  if (is_free && !was_free) uncontrolled_.insert(key);
-  if (was_free && !is_free) uncontrolled_.erase(key);
+  if (uncontrolled_) {
+    const bool was_free = before != nullptr && !IsControlled(*before);
+    const bool is_free = now != nullptr && !IsControlled(*now);
+    if (is_free && !was_free) uncontrolled_->insert(key);
+    if (was_free && !is_free) uncontrolled_->erase(key);
+  }
   for (const Handler& handler : handlers_) handler(before, now);
 }
 
@@ -144,10 +148,16 @@ std::vector<api::ObjectPtr> Informer::In(const std::string& name_space) const {
 }
 
 std::vector<api::ObjectPtr> Informer::Uncontrolled(const std::string& name_space) const {
+  if (!uncontrolled_) {
+    uncontrolled_.emplace();
+    for (const auto& [key, object] : objects_) {
+      if (!IsControlled(*object)) uncontrolled_->insert(uncontrolled_->end(), key);
+    }
+  }
   std::vector<api::ObjectPtr> out;
   const std::string prefix = absl::StrCat(name_space, "/");
-  for (auto it = uncontrolled_.lower_bound(prefix);
-       it != uncontrolled_.end() && absl::StartsWith(*it, prefix); ++it) {
+  for (auto it = uncontrolled_->lower_bound(prefix);
+       it != uncontrolled_->end() && absl::StartsWith(*it, prefix); ++it) {
     out.push_back(objects_.at(*it));
   }
   return out;

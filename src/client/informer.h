@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -64,8 +65,9 @@ class Informer {
   std::unique_ptr<Watch> watch_;
   std::map<std::string, api::ObjectPtr> objects_;
   std::map<std::string, std::set<std::string>> owned_;  // Owner uid -> keys.
-  std::set<std::string> uncontrolled_;                  // Keys, so also in the order of namespaces.
-  std::set<std::string> unseen_;                        // While starting over: not yet met again.
+  // Keys, so also in the order of namespaces. Built on first use.
+  mutable std::optional<std::set<std::string>> uncontrolled_;
+  std::set<std::string> unseen_;  // While starting over: not yet met again.
   bool synced_ = false;
   bool starting_ = false;
   uint64_t revision_ = 0;

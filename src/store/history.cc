@@ -127,7 +127,10 @@ History::Forgotten History::Append(std::vector<Event> events, int64_t bytes,
   }
   const absl::Duration now = executor_->clock().Monotonic();
   const int64_t each = events.empty() ? 0 : bytes / static_cast<int64_t>(events.size());
-  for (Event& event : events) events_.push_back({now, each, std::move(event)});
+  for (Event& event : events) {
+    event.object = api::Object::Packed(event.object);
+    events_.push_back({now, each, std::move(event)});
+  }
   bytes_ += each * static_cast<int64_t>(events.size());
   const uint64_t kept = snapshots_.empty() ? floor_ : snapshots_.rbegin()->first;
   if (snapshot->revision() >= kept + kApart) snapshots_[snapshot->revision()] = snapshot;

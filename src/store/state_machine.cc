@@ -65,9 +65,9 @@ api::ObjectPtr StateMachine::ApplyOp(Op op, uint64_t revision, std::vector<Event
   if (!put && previous == nullptr) return nullptr;
   api::MessagePtr message = put ? std::move(op.object) : previous->Copy();
   api::MutableMetaOf(message.get())->set_resource_version(absl::StrCat(revision));
-  const api::ObjectPtr object =
-      put ? api::MakeWithSharedParts(std::move(message)) : api::Object::Make(std::move(message));
-  tree_ = put ? std::move(tree_).With(op.key, object, &previous) : tree_.Without(op.key);
+  const api::ObjectPtr object = api::MakeWithSharedParts(std::move(message));
+  tree_ = put ? std::move(tree_).With(op.key, api::Object::Packed(object), &previous)
+              : tree_.Without(op.key);
   events->push_back({put ? Event::Type::kPut : Event::Type::kDelete, std::move(op.key), revision,
                      object, std::move(previous)});
   return object;

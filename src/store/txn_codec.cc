@@ -244,8 +244,8 @@ absl::StatusOr<Txn> DecodeTxn(absl::string_view bytes, const SecretKeys& keys) {
 std::string EncodeRow(const api::Object& object) {
   std::string out;
   PutVarint(object.revision(), &out);
-  out += KindNote(object.message());
-  SKIFF_CHECK(object.message().AppendPartialToString(&out));
+  if (api::IsCustom(object.resource())) out += KindNote(object.message());
+  object.AppendBytes(&out);
   return out;
 }
 
@@ -253,7 +253,9 @@ std::string EncodeRow(absl::string_view key, const api::Object& object, const Se
   if (!absl::StartsWith(key, kSecretPrefix)) return EncodeRow(object);
   std::string out;
   PutVarint(object.revision(), &out);
-  return out + EncodeValue(key, object.message(), keys);
+  std::string value;
+  object.AppendBytes(&value);
+  return out + keys.Encrypt(key, std::move(value));
 }
 
 absl::StatusOr<api::ObjectPtr> DecodeRow(absl::string_view key, absl::string_view row,
@@ -263,7 +265,7 @@ absl::StatusOr<api::ObjectPtr> DecodeRow(absl::string_view key, absl::string_vie
   if (!reader.Varint(&revision)) return Damaged(absl::StrCat("object ", key));
   SKIFF_ASSIGN_OR_RETURN(api::MessagePtr message, DecodeValue(key, reader.rest(), keys));
   api::MutableMetaOf(message.get())->set_resource_version(absl::StrCat(revision));
-  return api::MakeWithSharedParts(std::move(message));
+  return api::Object::Packed(api::MakeWithSharedParts(std::move(message)));
 }
 
 }  // namespace skiff::store

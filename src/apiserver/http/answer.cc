@@ -230,7 +230,10 @@ void SendObject(Exchange& exchange, int status, const api::ObjectPtr& object, co
   } else if (format.encoding == Encoding::kProtobuf) {
     response.body.push_back(format.partial() ? object->PartialProtobuf() : object->Protobuf());
   } else {
-    const auto json = format.partial() ? object->PartialJson() : object->Json();
+    // The result of a write is seldom read again, so its text is not kept.
+    const auto json = format.partial()                     ? object->PartialJson()
+                      : exchange.request().method == "GET" ? object->Json()
+                                                           : object->JsonOnce();
     const bool yaml = format.encoding == Encoding::kYaml;
     response.body.push_back(yaml ? InEncoding(*json, format.encoding) : json);
   }

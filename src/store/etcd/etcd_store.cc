@@ -262,7 +262,8 @@ class EtcdStore final : public Store, private Mirror::Listener {
                              DecodeValue(stored.key, stored.value, options_.store.keys));
       api::MutableMetaOf(message.get())
           ->set_resource_version(absl::StrCat(stored.mod_revision + options_.revision_offset));
-      loading_.emplace_back(std::string(stored.key), api::MakeWithSharedParts(std::move(message)));
+      loading_.emplace_back(std::string(stored.key),
+                            api::Object::Packed(api::MakeWithSharedParts(std::move(message))));
     }
     return absl::OkStatus();
   }
