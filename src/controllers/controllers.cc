@@ -195,10 +195,9 @@ void ControllerManager::OnDependents(const api::ResourceInfo& of, const api::Res
 
 bool ControllerManager::IsOwner(const metav1::OwnerReference& owner,
                                 const std::string& name_space) {
-  const auto found = by_uid_.find(owner.uid());
-  if (found == by_uid_.end()) return false;
-  const std::pair<std::string, std::string> parts =
-      absl::StrSplit(found->second, absl::MaxSplits('|', 1));
+  const std::string found = by_uid_.Find(owner.uid());
+  if (found.empty()) return false;
+  const std::pair<std::string, std::string> parts = absl::StrSplit(found, absl::MaxSplits('|', 1));
   const client::Informer* informer = informers_.Find(parts.first);
   return informer != nullptr && informer->resource().kind == owner.kind() &&
          parts.second ==
@@ -229,9 +228,9 @@ void ControllerManager::AddGarbageCollector() {
       return informers_.FindKind(api_version, kind);
     };
     observed.home_of = [this](const std::string& uid) -> std::string {
-      const auto it = by_uid_.find(uid);  // "secrets|default/a"
-      if (it == by_uid_.end()) return "";
-      const std::string name = it->second.substr(it->second.find('|') + 1);
+      const std::string found = by_uid_.Find(uid);  // "secrets|default/a"
+      if (found.empty()) return "";
+      const std::string name = found.substr(found.find('|') + 1);
       const size_t slash = name.find('/');
       return slash == std::string::npos ? "" : name.substr(0, slash);
     };
@@ -249,7 +248,7 @@ void ControllerManager::AddGarbageCollector() {
     informer.AddHandler([this, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
       if (now != nullptr) {
         const bool fresh = before == nullptr || before->meta().uid() != now->meta().uid();
-        if (fresh) by_uid_[now->meta().uid()] = GarbageKey(*now);
+        if (fresh) by_uid_.Set(now->meta().uid(), GarbageKey(*now));
         const bool leaving =
             now->meta().has_deletion_timestamp() && !now->meta().finalizers().empty();
         const bool is_owned = !now->meta().owner_references().empty();
@@ -262,12 +261,12 @@ void ControllerManager::AddGarbageCollector() {
       // Owners may wait for it to go, or to let them go.
       if (gone || !SameOwners(*before, *now)) {
         for (const auto& owner : before->meta().owner_references()) {
-          const auto it = by_uid_.find(owner.uid());
-          if (it != by_uid_.end()) runner->Enqueue(it->second);
+          const std::string found = by_uid_.Find(owner.uid());
+          if (!found.empty()) runner->Enqueue(found);
         }
       }
       if (!gone) return;
-      by_uid_.erase(before->meta().uid());
+      by_uid_.Erase(before->meta().uid());
       NoteGone(before->meta().uid());
       for (const api::ObjectPtr& dependent : OwnedBy(before->meta().uid())) {
         runner->Enqueue(GarbageKey(*dependent));

@@ -23,8 +23,11 @@
 #include "controllers/node_lifecycle.h"
 #include "controllers/pod_failures.h"
 #include "controllers/runner.h"
+#include "controllers/uid_index.h"
 
 namespace skiff::controllers {
+
+class SelectionIndex;
 
 class ControllerManager {
  public:
@@ -151,7 +154,9 @@ class ControllerManager {
   std::set<std::pair<int64_t, std::string>> ended_pods_;
   // The garbage collector's: who has which uid. Keys are
   // "resource.group|namespace/name".
-  absl::flat_hash_map<std::string, std::string> by_uid_;
+  UidIndex by_uid_;
+  // Shared by the Endpoints and EndpointSlice controllers.
+  std::shared_ptr<SelectionIndex> selection_;
   // What every cluster has: of which resource, and what it is.
   std::map<std::string, std::pair<const api::ResourceInfo*, const google::protobuf::Message*>>
       system_objects_;

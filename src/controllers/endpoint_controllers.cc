@@ -6,6 +6,7 @@
 #include "controllers/endpoint_slices.h"
 #include "controllers/endpoints.h"
 #include "controllers/informer_index.h"
+#include "controllers/selection_index.h"
 #include "controllers/service_pods.h"
 #include "controllers/slice_mirroring.h"
 #include "controllers/slice_packing.h"
@@ -15,29 +16,18 @@ namespace {
 
 using discoveryv1::EndpointSlice;
 
-std::vector<api::ObjectPtr> PodsOf(const api::Object& service, const client::Informer& pods) {
-  std::vector<api::ObjectPtr> out = pods.In(service.meta().namespace_());
-  const auto& typed = service.As<corev1::Service>();
-  std::erase_if(out, [&typed](const api::ObjectPtr& pod) { return !Selects(typed, *pod); });
-  return out;
+void WakeServicesOf(const api::Object& pod, SelectionIndex* selection, Runner* runner) {
+  for (const std::string& key : selection->ServicesOf(pod)) runner->Enqueue(key);
 }
 
-void WakeServicesOf(const api::Object& pod, const client::Informer& services, Runner* runner) {
-  for (const api::ObjectPtr& service : services.In(pod.meta().namespace_())) {
-    if (Selects(service->As<corev1::Service>(), pod)) {
-      runner->Enqueue(client::Informer::KeyOf(*service));
-    }
-  }
-}
-
-void OnPodsOfServices(client::Informer& pods, client::Informer& services, Runner* runner) {
-  pods.AddHandler([&services, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+void OnPodsOfServices(client::Informer& pods, SelectionIndex* selection, Runner* runner) {
+  pods.AddHandler([selection, runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     if (before != nullptr && now != nullptr &&
         !AnswersOtherwise(before->As<corev1::Pod>(), now->As<corev1::Pod>())) {
       return;
     }
     for (const api::ObjectPtr& pod : {before, now}) {
-      if (pod != nullptr) WakeServicesOf(*pod, services, runner);
+      if (pod != nullptr) WakeServicesOf(*pod, selection, runner);
     }
   });
 }
@@ -72,6 +62,7 @@ void OnSlices(const char* manager, client::Informer& slices, Runner* runner) {
 void ControllerManager::AddEndpointSlices() {
   client::Informer& services = informers_.Of<corev1::Service>();
   client::Informer& pods = informers_.Of<corev1::Pod>();
+  if (selection_ == nullptr) selection_ = SelectionIndex::Follow(services, pods);
   client::Informer& nodes = informers_.Of<corev1::Node>();
   client::Informer& slices = informers_.Of<EndpointSlice>();
   const auto by_service = InformerIndex::Follow(slices, ServiceKeyOf);
@@ -84,7 +75,7 @@ void ControllerManager::AddEndpointSlices() {
               times.Forget(key);
               return {};
             }
-            observed.pods = PodsOf(*observed.service, pods);
+            observed.pods = selection_->PodsOf(*observed.service);
             observed.slices = SlicesOf(key, kSliceController, by_service.get());
             observed.node = [&nodes](const std::string& name) {
               return nodes.Get(absl::StrCat("/", name));
@@ -93,7 +84,7 @@ void ControllerManager::AddEndpointSlices() {
             return ReconcileEndpointSlices(observed);
           });
   OnOwn(services.resource(), runner);
-  OnPodsOfServices(pods, services, runner);
+  OnPodsOfServices(pods, selection_.get(), runner);
   OnSlices(kSliceController, slices, runner);
   // Pods may be seen before their node, and a zone may be told late.
   const auto on_nodes = IndexPodsByNode(pods);
@@ -105,7 +96,7 @@ void ControllerManager::AddEndpointSlices() {
       return;
     }
     for (const api::ObjectPtr& pod : on_nodes->With(node->meta().name())) {
-      WakeServicesOf(*pod, services, runner);
+      WakeServicesOf(*pod, selection_.get(), runner);
     }
   });
 }
@@ -113,6 +104,7 @@ void ControllerManager::AddEndpointSlices() {
 void ControllerManager::AddEndpoints() {
   client::Informer& services = informers_.Of<corev1::Service>();
   client::Informer& pods = informers_.Of<corev1::Pod>();
+  if (selection_ == nullptr) selection_ = SelectionIndex::Follow(services, pods);
   client::Informer& endpoints = informers_.Of<corev1::Endpoints>();
   Runner* runner =
       Add("endpoints-controller", [&, times = TriggerTimes()](const std::string& key) mutable {
@@ -122,14 +114,14 @@ void ControllerManager::AddEndpoints() {
         if (observed.service == nullptr) {
           times.Forget(key);
         } else {
-          observed.pods = PodsOf(*observed.service, pods);
+          observed.pods = selection_->PodsOf(*observed.service);
           observed.trigger = times.Next(*observed.service, observed.pods);
         }
         return ReconcileEndpoints(observed);
       });
   OnOwn(services.resource(), runner);
   OnOwn(endpoints.resource(), runner);
-  OnPodsOfServices(pods, services, runner);
+  OnPodsOfServices(pods, selection_.get(), runner);
 }
 
 void ControllerManager::AddSliceMirroring() {

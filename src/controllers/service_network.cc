@@ -8,6 +8,7 @@
 #include "api/time.h"
 #include "api/validation/addresses.h"
 #include "controllers/controllers.h"
+#include "controllers/informer_index.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
 
 namespace skiff::controllers {
@@ -66,6 +67,13 @@ std::vector<std::string> AddressesOf(const api::Object& service) {
     if (const auto address = api::IpAddress::ParseLoosely(ip)) out.push_back(address->ToString());
   }
   return out;
+}
+
+// A Service has at most two. Empty if it lacks this one.
+template <size_t kIndex>
+std::string NthAddressOf(const api::Object& service) {
+  const std::vector<std::string> all = AddressesOf(service);
+  return kIndex < all.size() ? all[kIndex] : "";
 }
 
 bool HasAddress(const api::Object& service, const std::string& ip) {
@@ -179,6 +187,8 @@ void ControllerManager::AddServiceAddresses() {
         return ReconcileServiceAddress(
             {ip, owner, services.Get(owner), addresses.Get(absl::StrCat("/", ip))});
       });
+  const auto by_first_ip = InformerIndex::Follow(services, NthAddressOf<0>);
+  const auto by_second_ip = InformerIndex::Follow(services, NthAddressOf<1>);
   services.AddHandler([runner](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     for (const api::ObjectPtr& service : {before, now}) {
       if (service == nullptr) continue;
@@ -188,7 +198,7 @@ void ControllerManager::AddServiceAddresses() {
     }
   });
   addresses.AddHandler(
-      [runner, &services](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+      [runner, by_first_ip, by_second_ip](const api::ObjectPtr& before, const api::ObjectPtr& now) {
         const api::ObjectPtr& any = now != nullptr ? now : before;
         if (any == nullptr) return;
         const std::string& ip = any->meta().name();
@@ -197,8 +207,10 @@ void ControllerManager::AddServiceAddresses() {
         }
         if (now != nullptr) return;
         // Another may have it by now.
-        for (const auto& [key, service] : services.objects()) {
-          if (HasAddress(*service, ip)) runner->Enqueue(absl::StrCat(ip, "|", key));
+        for (const auto& index : {by_first_ip, by_second_ip}) {
+          for (const api::ObjectPtr& service : index->With(ip)) {
+            runner->Enqueue(absl::StrCat(ip, "|", client::Informer::KeyOf(*service)));
+          }
         }
       });
 }
