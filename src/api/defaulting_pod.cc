@@ -164,6 +164,11 @@ void PodLevelRequests(corev1::PodSpec* spec) {
 
 absl::string_view DefaultPullPolicy(absl::string_view image) {
   const absl::string_view name = image.substr(0, image.find('@'));
+  // Any other tag decides, whether or not the rest is valid.
+  const size_t last = name.find_last_of(":/");
+  if (last != absl::string_view::npos && name[last] == ':' && name.substr(last) != ":latest") {
+    return "IfNotPresent";
+  }
   const absl::StatusOr<std::string> whole = NormalizeReference(name);
   if (!whole.ok() || !absl::EndsWith(*whole, ":latest")) return "IfNotPresent";
   // Beside a digest no tag means none.

@@ -39,7 +39,8 @@ class FieldPlace {
       case Form::kOne:
         return (At<uint32_t>(message, word_) & bit_) != 0;
       case Form::kPointers:
-        return !Ref<google::protobuf::RepeatedPtrField<std::string>>(message).empty();
+        // Any item type will do. The functions for strings are not inline.
+        return !Ref<google::protobuf::RepeatedPtrField<google::protobuf::Message>>(message).empty();
       case Form::kNumbers:
         return !Ref<google::protobuf::RepeatedField<int64_t>>(message).empty();
       case Form::kMap:

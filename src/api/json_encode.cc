@@ -9,6 +9,7 @@
 #include "api/int_or_string.h"
 #include "api/json_value.h"
 #include "api/map_field.h"
+#include "api/quantity.h"
 #include "api/resource.h"
 #include "api/schema.h"
 #include "api/text_buffer.h"
@@ -101,7 +102,9 @@ class Encoder {
 
   void Fields(const Plan& plan, const Message& message) {
     if (!sorted_) {
-      for (const FieldPlan& field : plan.fields) Field(field, message);
+      for (const FieldPlan& field : plan.fields) {
+        if (!field.silent || field.IsIn(message)) Field(field, message);  // Most are absent.
+      }
       return;
     }
     absl::InlinedVector<const FieldPlan*, 16> fields;
@@ -170,9 +173,16 @@ class Encoder {
   void MapField(const FieldPlan& field, const Message& message) {
     if (field.message == nullptr) return Texts(field.place, message);
     Open('{');
-    for (const auto& [key, value] : SortedMessages(message, field.field)) {
-      Key(key);
-      Value(*field.message, *value);
+    if (field.message->form == JsonForm::kQuantity) {
+      for (const auto* entry : SortedEntries(field.place.Entries<QuantityProto>(message))) {
+        Key(entry->first);
+        Special(*field.message, entry->second);
+      }
+    } else {
+      for (const auto& [key, value] : SortedMessages(message, field.field)) {
+        Key(key);
+        Value(*field.message, *value);
+      }
     }
     Close('}');
   }

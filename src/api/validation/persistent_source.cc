@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "api/field_lookup.h"
+#include "api/schema.h"
 #include "api/validation/kinds.h"
 #include "api/validation/names.h"
 
@@ -308,12 +309,21 @@ void CheckDriverName(const std::string& name, const Path& path, ErrorList* error
 
 void CheckSystemSource(const corev1::VolumeSource& source, const Path& path, ErrorList* errors) {
   if (source.has_host_path() || source.has_csi()) return;  // They are other things here.
-  const auto* reflection = source.GetReflection();
-  for (const Kind& kind : kKinds) {
-    const auto* field = FindJsonField(source.GetDescriptor(), kind.member);
-    if (field == nullptr || !reflection->HasField(source, field)) continue;
+  // Every pod has a volume, so the fields are looked up once.
+  static const auto* const kFields = [] {
+    auto* fields = new std::vector<std::pair<const Kind*, const FieldPlan*>>();
+    const auto& members = PlanOf(corev1::VolumeSource::descriptor()).members;
+    for (const Kind& kind : kKinds) {
+      const auto found = members.find(kind.member);
+      if (found != members.end()) fields->emplace_back(&kind, found->second.back());
+    }
+    return fields;
+  }();
+  for (const auto& [of_kind, field] : *kFields) {
+    if (!field->IsIn(source)) continue;
+    const Kind& kind = *of_kind;
     const Path at = path / (kind.path != nullptr ? kind.path : kind.member);
-    const google::protobuf::Message& part = reflection->GetMessage(source, field);
+    const google::protobuf::Message& part = field->Below(source);
     CheckRequired(part, kind, at, errors);
     if (kind.check != nullptr) kind.check(AsPersistent(part, kind.member), at, errors);
   }
