@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
+#include <array>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -261,16 +262,16 @@ absl::Status TlsSession::Feed(absl::string_view ciphertext, std::string* plainte
     failure_ = Handshake();
     if (!failure_.ok() || !established_) return failure_;
   }
+  std::array<char, kMaxRecordBytes> record;  // Clearing it would cost more than decrypting.
   while (!peer_closed_) {
     ERR_clear_error();
-    const size_t before = plaintext->size();
-    plaintext->resize(before + kMaxRecordBytes);
-    const int n =
-        SSL_read(ssl_.get(), plaintext->data() + before, static_cast<int>(kMaxRecordBytes));
-    plaintext->resize(before + std::max(n, 0));
-    if (n > 0) continue;
-    failure_ = Fail(n, "TLS");
-    break;
+    const int n = SSL_read(ssl_.get(), record.data(), static_cast<int>(record.size()));
+    if (n <= 0) {
+      failure_ = Fail(n, "TLS");
+      break;
+    }
+    plaintext->append(record.data(), static_cast<size_t>(n));
+    if (SSL_has_pending(ssl_.get()) == 0 && BIO_ctrl_pending(SSL_get_rbio(ssl_.get())) == 0) break;
   }
   return failure_;
 }
