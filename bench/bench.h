@@ -35,6 +35,7 @@ struct Options {
 absl::StatusOr<Result> Versus(const Options& options);
 absl::StatusOr<Result> ScheduleScaling(const Options& options);
 absl::StatusOr<Result> LargeCluster(const Options& options);
+absl::StatusOr<Result> ServiceScaling(const Options& options);
 absl::StatusOr<Result> ShortJobs(const Options& options);
 absl::StatusOr<Result> QueuedJobs(const Options& options);
 absl::StatusOr<Result> WorkerHeap(const Options& options);

@@ -41,6 +41,9 @@ absl::StatusOr<Result> Versus(const Options& options) { return RunClusterLoad("v
 absl::StatusOr<Result> ScheduleScaling(const Options& options) {
   return RunClusterLoad("schedule-scaling", options);
 }
+absl::StatusOr<Result> ServiceScaling(const Options& options) {
+  return RunClusterLoad("service-scaling", options);
+}
 absl::StatusOr<Result> LargeCluster(const Options& options) {
   return RunClusterLoad("large-cluster", options);
 }

@@ -23,6 +23,7 @@ constexpr Bench kBenches[] = {
     {"versus", "start, memory, API and scheduling at 5,000 nodes, beside Kubernetes", &Versus},
     {"schedule-scaling", "pods created and bound a second at 15,000 nodes and 1,000",
      &ScheduleScaling},
+    {"service-scaling", "the cost of the 10,000th Service against the 100th", &ServiceScaling},
     {"large-cluster", "time and memory for 50,000 simulated nodes and 150,000 pods", &LargeCluster},
     {"short-jobs", "Jobs a second for a minute, and memory meanwhile", &ShortJobs},
     {"queued-jobs", "the same through a queue that holds 10,000", &QueuedJobs},

@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import queued_jobs
+import service_scaling
 import short_jobs
 import versus
 import worker_heap
@@ -73,6 +74,17 @@ def run_scaling(args: argparse.Namespace) -> None:
         report("ratio", {case: large / small})
 
 
+def run_service_scaling(args: argparse.Namespace) -> None:
+    small, large = 100, args.pods or 10000
+    if not 2 * small <= large <= 60000:
+        sys.exit(f"service-scaling: --pods {large}: give 200 to 60000; each pod has a Service")
+    with Skiff(args.scratch, args.skiff, "--nodes", "0") as skiff:
+        figures = service_scaling.measure(skiff, (small, large))
+    report("figure", figures)
+    report("ratio", {name: figures[f"{name}_at_{large}"] / figures[f"{name}_at_{small}"]
+                     for name in ("us", "cpu_us")})
+
+
 def run_large_cluster(args: argparse.Namespace) -> None:
     nodes = args.nodes or 50000
     count = args.pods or 3 * nodes
@@ -113,6 +125,7 @@ def run_worker_heap(args: argparse.Namespace) -> None:
 
 def main() -> None:
     benchmarks = {"versus": run_versus, "schedule-scaling": run_scaling,
+                  "service-scaling": run_service_scaling,
                   "large-cluster": run_large_cluster, "short-jobs": run_short_jobs,
                   "queued-jobs": run_queued_jobs, "worker-heap": run_worker_heap}
     parser = argparse.ArgumentParser(description=__doc__)
