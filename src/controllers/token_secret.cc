@@ -1,5 +1,9 @@
 #include "controllers/token_secret.h"
 
+#include <memory>
+#include <set>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
 #include "base/certificate.h"
@@ -64,16 +68,24 @@ void ControllerManager::AddTokenSecrets() {
         return ReconcileTokenSecret(
             {secret, accounts.Get(account), authority_pem_, executor_->clock().Now()});
       });
-  secrets.AddHandler([runner](const api::ObjectPtr&, const api::ObjectPtr& now) {
-    if (now != nullptr && !AccountOf(*now).empty()) runner->Enqueue(client::Informer::KeyOf(*now));
+  // By the key of their account. A search of the namespace would unpack its other Secrets.
+  const auto tokens = std::make_shared<std::set<std::pair<std::string, std::string>>>();
+  secrets.AddHandler([runner, tokens](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+    const auto entry = [](const api::Object& secret) {
+      return std::pair(absl::StrCat(secret.meta().namespace_(), "/", AccountOf(secret)),
+                       client::Informer::KeyOf(secret));
+    };
+    if (before != nullptr) tokens->erase(entry(*before));
+    if (now == nullptr || AccountOf(*now).empty()) return;
+    runner->Enqueue(tokens->insert(entry(*now)).first->second);
   });
-  accounts.AddHandler([runner, &secrets](const api::ObjectPtr& before, const api::ObjectPtr& now) {
+  accounts.AddHandler([runner, tokens](const api::ObjectPtr& before, const api::ObjectPtr& now) {
     const api::ObjectPtr& any = now != nullptr ? now : before;
     if (any == nullptr) return;
-    for (const api::ObjectPtr& secret : secrets.In(any->meta().namespace_())) {
-      if (AccountOf(*secret) == any->meta().name()) {
-        runner->Enqueue(client::Informer::KeyOf(*secret));
-      }
+    const std::string account = client::Informer::KeyOf(*any);
+    for (auto it = tokens->lower_bound({account, ""}); it != tokens->end() && it->first == account;
+         ++it) {
+      runner->Enqueue(it->second);
     }
   });
 }
