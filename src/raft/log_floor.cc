@@ -67,8 +67,11 @@ rocksdb::Status DropFilesBelow(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* log
   if (bytes < kWorthwhileBytes) return rocksdb::Status::OK();
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
+  // With both bounds, RocksDB flushes the memtable only if that overlaps them.
+  const std::string first_key(sizeof(Index), '\0');
+  const rocksdb::Slice begin(first_key);
   const rocksdb::Slice end(last_key);
-  return db->CompactRange(options, log, nullptr, &end);
+  return db->CompactRange(options, log, &begin, &end);
 }
 
 }  // namespace skiff::raft

@@ -631,7 +631,9 @@ absl::Status RocksdbStorage::StreamCheckpoint(const Checkpoint& checkpoint, RowS
   floor_->store(checkpoint.index);
   MutexLock lock(&resume_mutex_);
   // The checkpoint stands even if this fails, and the next one tries again.
-  if (!read_only_) DropFilesBelow(db_.get(), log_, checkpoint.index).PermitUncheckedError();
+  if (!read_only_ && !failed_ && !env_->LogHasFailed()) {
+    DropFilesBelow(db_.get(), log_, checkpoint.index).PermitUncheckedError();
+  }
   return absl::OkStatus();
 }
 
