@@ -56,7 +56,7 @@ def _uploads(client: Client, files: Mapping[str, UploadInfo]) -> Object:
             for path, upload in files.items()}
 
 
-def encode(client: Client, given: SandboxOptions, namespace: str) -> bytes:
+def encode(client: Client, given: SandboxOptions, namespace: str | None = None) -> bytes:
     if unknown := given.keys() - SandboxOptions.__annotations__.keys():
         raise TypeError(f"sandbox() got an unexpected keyword argument {min(unknown)!r}")
     return options(

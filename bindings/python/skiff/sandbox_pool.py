@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from . import errors
 from ._arguments import number, text
 from ._io import IO, complete
-from ._library import Deadline, Handle, lib, take
+from ._library import Deadline, Handle, lib, run_apart, take
 from ._pollable import Operation, timeout_ms
 from ._sandbox_library import SandboxHandle, call, free_handle, milliseconds, specific
 from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions, encode
@@ -64,10 +64,10 @@ class SandboxPool:
         self.namespace = given.get("namespace") or client.namespace
         out = ctypes.c_void_p()
         client._call(lib.skiff_sandbox_pool_open, text(self.namespace), text(image),
-                     encode(client, given, self.namespace),
-                     max(number(size, 64), 0), milliseconds(max_idle), ctypes.byref(out))
+                     encode(client, given), max(number(size, 64), 0), milliseconds(max_idle),
+                     ctypes.byref(out))
         self._handle = Handle(out, lambda: errors.UnavailableError("the sandbox pool is closed"))
-        weakref.finalize(self, free_handle, self._handle,
+        weakref.finalize(self, run_apart, free_handle, self._handle,
                          lib.skiff_sandbox_pool_free).atexit = False
 
     def __repr__(self) -> str:
