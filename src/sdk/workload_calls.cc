@@ -137,7 +137,8 @@ absl::StatusOr<ClusterTraits> WorkloadCalls::Traits() {
     return ClusterTraits{.foreign = parts.target == RunTarget::kKubernetes,
                          .simulated = parts.target == RunTarget::kSimulated,
                          .virtual_clock = parts.options.clock == ClockKind::kVirtual,
-                         .knows_blobs = parts.knows_blobs};
+                         .knows_blobs = parts.knows_blobs,
+                         .connected = parts.connected};
   });
 }
 

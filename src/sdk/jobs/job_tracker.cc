@@ -32,6 +32,10 @@ absl::Status JobTracker::Watch(const ListQuery& query) {
 }
 
 absl::Status JobTracker::WatchJob(const ObjectRef& job) {
+  // Over HTTPS a shared watch may be denied after it has opened, or be reconnecting when a wait
+  // joins it, and would then miss the Job.
+  SKIFF_ASSIGN_OR_RETURN(const ClusterTraits traits, cluster_->Traits());
+  if (traits.connected) return Watch(QueryOfName(job));
   const auto open = [this](const ListQuery& query, auto on_event, auto on_end) {
     return cluster_->Watch(query, std::move(on_event), std::move(on_end));
   };

@@ -22,7 +22,7 @@ class JobTracker {
 
   // Opens a watch of Jobs. To miss no end, create or read a Job after this, and then call Add.
   absl::Status Watch(const ListQuery& query);
-  // The same for one Job, through a watch that other waits may share.
+  // The same for one Job, through a watch that other waits of an embedded cluster may share.
   absl::Status WatchJob(const ObjectRef& job);
   void Add(const std::string& uid, ObjectRef job) { pending_[uid] = std::move(job); }
   // The Jobs that have been added and not yet taken, by UID.

@@ -85,6 +85,12 @@ absl::Status PoolFiller::KeepWatching() {
                   {"pods", options_.sandbox.name_space, selector, ""},
                   [events = events_](skiff::WatchEvent event) { events->Push(std::move(event)); },
                   [events = events_](absl::Status why) { events->End(std::move(why)); }));
+  // The new watch does not report a pod that was deleted while there was none.
+  for (auto it = starting_.begin(); it != starting_.end();) {
+    const std::string name = (it++)->first;
+    const absl::Status found = cluster_->Get(RefOf(name)).status();
+    if (absl::IsNotFound(found)) FailStart(name, absl::UnavailableError(found.message()));
+  }
   return absl::OkStatus();
 }
 

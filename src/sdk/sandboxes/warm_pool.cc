@@ -53,6 +53,11 @@ absl::StatusOr<std::unique_ptr<Sandbox>> WarmPool::AcquireWithUid(absl::Duration
     if (sandbox.ok()) *uid = member->uid();
     stock_->EndTake(std::move(member), sandbox.ok() ? Outcome::kAcquired : Outcome::kDefective);
     if (sandbox.ok()) return sandbox;
+    // Each sandbox of a node that has gone silent takes seconds to fail.
+    if (defect->empty() && deadline.passed()) {
+      return absl::DeadlineExceededError(
+          absl::StrCat("timed out acquiring a sandbox: ", sandbox.status().message()));
+    }
   }
 }
 

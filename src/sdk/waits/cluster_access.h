@@ -22,6 +22,7 @@ struct ClusterTraits {
   bool simulated = false;  // Pods without a runtime class are known to be simulated.
   bool virtual_clock = false;
   bool knows_blobs = false;  // The servers know client/run_data.h.
+  bool connected = false;
 };
 
 class ClusterAccess : public Cluster {
