@@ -1,5 +1,6 @@
 """A result is whole, or says what it lacks."""
 import os
+import pathlib
 import signal
 import subprocess
 import sys
@@ -39,10 +40,27 @@ class LogTest(BackEndTest):
         self.assertIn("log rotation dropped the first", cut.error)
         self.assertEqual((whole.value, whole.error), (b"aaaaa", None))
 
-    def test_a_damaged_or_deleted_log_is_reported(self):
+    def test_the_stored_log_outlives_its_file_and_its_pod(self):
         with self.open() as cluster:
             job = cluster.run(IMAGE, "echo 'skiff: from the command' >&2; echo kept > out",
                               outputs=["out"])
+            pod = job.result(SOON).containers[0].pod
+            log, = (path for path in self.files("0.log") if not path.is_symlink())
+            log.write_bytes(b"")
+            results = [job.result(SOON)]
+            cluster.delete("pods", pod)
+            eventually(lambda: not cluster.list("pods"))
+            results.append(job.result(SOON))
+        for result in results:
+            self.assertEqual((result.stderr, result.log_error, result.files),
+                             (b"skiff: from the command\n", "", {"out": b"kept\n"}))
+
+    def test_a_damaged_or_deleted_log_without_a_stored_copy_is_reported(self):
+        with self.open() as cluster:
+            job = cluster.run(IMAGE, "echo 'skiff: from the command' >&2")
+            job.wait(SOON)
+            stored, = cluster.list("secrets")
+            cluster.delete("secrets", stored["metadata"]["name"])
             self.assertEqual(job.result(SOON).log_error, "")
             log, = (path for path in self.files("0.log") if not path.is_symlink())
             log.write_bytes(b"")
@@ -51,9 +69,7 @@ class LogTest(BackEndTest):
             self.assertIn("removed", job.result(SOON).log_error)
             cluster.delete("pods", job.result(SOON).containers[0].pod)
             eventually(lambda: not cluster.list("pods"))
-            result = job.result(SOON)
-        self.assertIn("deleted", result.log_error)
-        self.assertEqual(result.files, {"out": b"kept\n"})
+            self.assertIn("deleted", job.result(SOON).log_error)
 
     def test_lines_that_a_full_disk_refused_are_reported(self):
         with self.open() as cluster:
@@ -95,7 +111,8 @@ class InterruptionTest(BackEndTest):
         self.kill_shims()
         self.files("synced")[0].unlink()
         for record in self.files("output-root"):
-            record.write_bytes(record.read_bytes().rpartition(b"\0")[0] + b"\0an earlier boot")
+            boot = pathlib.Path("/proc/sys/kernel/random/boot_id").read_bytes()
+            record.write_bytes(record.read_bytes().replace(boot, b"an earlier boot"))
         with self.open() as cluster:
             results = [cluster.job(name).result(SOON) for name in "ab"]
         self.assertEqual({each.cause: each.files for each in results},
