@@ -82,14 +82,19 @@ class Services(unittest.TestCase):
                     reaches(self.client, address, port, name, kind)
 
     def test_a_node_port_that_is_taken_is_reported_and_retried(self):
-        other = EchoServer(self.host, "other", [30077])
+        # The Services of the other tests have random node ports.
+        allocated = {port.get("nodePort")
+                     for service in self.cluster.call("GET", "/api/v1/services")["items"]
+                     for port in service["spec"].get("ports", [])}
+        free = next(port for port in range(30077, 30200) if port not in allocated)
+        other = EchoServer(self.host, "other", [free])
         self.cluster.service("taken", {"at": "near"}, type="NodePort",
-                             ports=[{"port": 80, "targetPort": 8080, "nodePort": 30077}])
-        self.assertIn("0.0.0.0:30077/TCP",
+                             ports=[{"port": 80, "targetPort": 8080, "nodePort": free}])
+        self.assertIn(f"0.0.0.0:{free}/TCP",
                       eventually(lambda: self.cluster.events("PortUnavailable"))[0])
-        self.assertEqual(self.outside.ask("192.0.2.1", 30077).server, "other")
+        self.assertEqual(self.outside.ask("192.0.2.1", free).server, "other")
         other.close()
-        reaches(self.outside, "192.0.2.1", 30077, "near")
+        reaches(self.outside, "192.0.2.1", free, "near")
 
     def test_local_traffic_policies_use_the_nodes_own_endpoints(self):
         local = {"type": "NodePort", "externalTrafficPolicy": "Local",
