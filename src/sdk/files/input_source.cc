@@ -109,16 +109,24 @@ absl::StatusOr<blobs::LeasedBlob> StoreBlob(
     blobs::BlobStore* store, const std::string& name_space, int64_t size,
     absl::FunctionRef<absl::Status(const blobs::ByteSink&)> produce, ProgressReporter* progress) {
   const int64_t start = progress->bytes();
+  bool server_aborted = false;  // A callback of the caller may return that code too.
+  const auto from_server = [&](const absl::Status& status) {
+    server_aborted = absl::IsAborted(status) && progress->Tick().ok();
+    return status;
+  };
   const auto attempt = [&]() -> absl::StatusOr<blobs::LeasedBlob> {
+    server_aborted = false;
     SKIFF_RETURN_IF_ERROR(progress->MoveTo(start));
     SKIFF_ASSIGN_OR_RETURN(
         const std::unique_ptr<blobs::BlobWriter> writer,
         store->Create(name_space, size, [progress] { return progress->Tick(); }));
     SKIFF_RETURN_IF_ERROR(produce([&](absl::string_view data) {
-      SKIFF_RETURN_IF_ERROR(writer->Write(data));
+      SKIFF_RETURN_IF_ERROR(from_server(writer->Write(data)));
       return progress->MoveTo(progress->bytes() + std::ssize(data));
     }));
-    return writer->Finish();
+    absl::StatusOr<blobs::LeasedBlob> finished = writer->Finish();
+    SKIFF_RETURN_IF_ERROR(from_server(finished.status()));
+    return finished;
   };
   absl::StatusOr<blobs::LeasedBlob> blob = attempt();
   for (int count = 1; count < kUploadAttempts; ++count) {
@@ -126,7 +134,7 @@ absl::StatusOr<blobs::LeasedBlob> StoreBlob(
     blob = attempt();
   }
   // To a caller, kAborted would mean a conflict between two writes.
-  if (absl::IsAborted(blob.status())) return absl::UnavailableError(blob.status().message());
+  if (server_aborted) return absl::UnavailableError(blob.status().message());
   return blob;
 }
 
