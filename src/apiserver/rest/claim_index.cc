@@ -31,15 +31,17 @@ std::set<std::string> NamedClaims(const api::ObjectPtr& service) {
 void ClaimIndex::MoveTo(const store::Snapshot& snapshot) {
   store::ObjectTree services = dynamic_cast<const store::TreeSnapshot&>(snapshot).tree().Slice(
       store::Prefix(api::ResourceOf<corev1::Service>()));
-  auto& holders = holders_;
-  services_.Compare(services, [&holders](const api::ObjectPtr& old, const api::ObjectPtr& now) {
-    for (const std::string& claim : NamedClaims(old)) {
-      auto& of_claim = holders.at(claim);
-      of_claim.erase(std::find(of_claim.begin(), of_claim.end(), old.get()));
-      if (of_claim.empty()) holders.erase(claim);
-    }
-    for (const std::string& claim : NamedClaims(now)) holders[claim].push_back(now.get());
-  });
+  services_.Compare(services,
+                    [this](const api::ObjectPtr& old, const api::ObjectPtr& now)
+                        ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+                          for (const std::string& claim : NamedClaims(old)) {
+                            auto& of_claim = holders_.at(claim);
+                            of_claim.erase(std::find(of_claim.begin(), of_claim.end(), old.get()));
+                            if (of_claim.empty()) holders_.erase(claim);
+                          }
+                          for (const std::string& claim : NamedClaims(now))
+                            holders_[claim].push_back(now.get());
+                        });
   services_ = std::move(services);
 }
 
@@ -47,7 +49,8 @@ void ClaimIndex::Read(const store::Snapshot& snapshot,
                       absl::FunctionRef<void(IsTaken is_taken)> read) {
   MutexLock lock(&mutex_);
   MoveTo(snapshot);
-  read([&holders = holders_](const std::string& claim) { return holders.contains(claim); });
+  read([this](const std::string& claim)
+           ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return holders_.contains(claim); });
 }
 
 std::vector<const api::Object*> ClaimIndex::Holders(const store::Snapshot& snapshot,
