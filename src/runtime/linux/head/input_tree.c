@@ -13,7 +13,7 @@
 
 enum { kMagicBytes = 16, kHeaderBytes = 13, kCrcBytes = 4, kMaxDepth = 64 };
 
-struct unpacker {
+struct Unpacker {
   int archive;
   uid_t owner;
   gid_t group;
@@ -22,7 +22,7 @@ struct unpacker {
   size_t end;
 };
 
-struct entry {
+struct Entry {
   char type;
   mode_t mode;
   uint64_t size;
@@ -38,7 +38,7 @@ static int malformed(void) {
 }
 
 /* Consumes `size` bytes, and copies them to `memory` or to the file `fd` if either is given. */
-static int take(struct unpacker* from, uint64_t size, void* memory, int fd) {
+static int take(struct Unpacker* from, uint64_t size, void* memory, int fd) {
   while (size > 0) {
     if (from->begin == from->end) {
       ssize_t filled = TEMP_FAILURE_RETRY(read(from->archive, buffer, sizeof buffer));
@@ -66,7 +66,7 @@ static uint64_t little_endian(const unsigned char* bytes, int count) {
 }
 
 /* Also sets `name` and `target`. */
-static int read_entry(struct unpacker* from, struct entry* entry) {
+static int read_entry(struct Unpacker* from, struct Entry* entry) {
   unsigned char header[kHeaderBytes] = {0};
   if (take(from, sizeof header, header, -1) != 0) return -1;
   entry->type = (char)header[0];
@@ -80,7 +80,7 @@ static int read_entry(struct unpacker* from, struct entry* entry) {
   return take(from, kCrcBytes, NULL, -1);
 }
 
-static int unpack_file(struct unpacker* from, int dir, const struct entry* entry) {
+static int unpack_file(struct Unpacker* from, int dir, const struct Entry* entry) {
   const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
   int fd = openat(dir, name, flags, entry->mode);
   if (fd < 0 && errno == EEXIST && unlinkat(dir, name, 0) == 0) {
@@ -93,7 +93,7 @@ static int unpack_file(struct unpacker* from, int dir, const struct entry* entry
   return take(from, kCrcBytes, NULL, -1);
 }
 
-static int unpack_link(const struct unpacker* from, int dir) {
+static int unpack_link(const struct Unpacker* from, int dir) {
   if ((unlinkat(dir, name, 0) != 0 && errno != ENOENT) || symlinkat(target, dir, name) != 0) {
     return -1;
   }
@@ -101,14 +101,14 @@ static int unpack_link(const struct unpacker* from, int dir) {
 }
 
 /* Unpacks the entries up to the directory's end. */
-static int unpack_directory(struct unpacker* from, int parent, const char* path, mode_t mode,
+static int unpack_directory(struct Unpacker* from, int parent, const char* path, mode_t mode,
                             int depth) {
   if (depth >= kMaxDepth) return malformed();
   int created = mkdirat(parent, path, 0700) == 0;
   if (!created && errno != EEXIST) return -1;
   int dir = openat(parent, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (dir < 0) return -1;
-  for (struct entry entry;;) {
+  for (struct Entry entry;;) {
     if (read_entry(from, &entry) != 0) return -1;
     if (entry.type == 'e') break;
     int result = entry.type == 'f'   ? unpack_file(from, dir, &entry)
@@ -123,8 +123,8 @@ static int unpack_directory(struct unpacker* from, int parent, const char* path,
 
 int unpack_input_tree(int archive, const char* path, uid_t owner, gid_t group) {
   int changes_owner = owner != (uid_t)-1 && (owner != geteuid() || group != getegid());
-  struct unpacker from = {archive, owner, group, changes_owner, 0, 0};
-  struct entry root;
+  struct Unpacker from = {archive, owner, group, changes_owner, 0, 0};
+  struct Entry root;
   if (take(&from, kMagicBytes, NULL, -1) != 0 || read_entry(&from, &root) != 0) return -1;
   if (root.type != 'd') return malformed();
   mode_t mask = umask(0);
