@@ -48,7 +48,7 @@ std::shared_ptr<rocksdb::CompactionFilterFactory> DropsBelow(std::shared_ptr<Log
 }
 
 // Not DeleteFilesInRange: a compaction reports a failed write of the MANIFEST as a background
-// error, from which the storage resumes when the disk has room again.
+// error, from which the storage resumes when the disk has free space again.
 rocksdb::Status DropFilesBelow(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* log, Index floor) {
   constexpr uint64_t kWorthwhileBytes = 8 << 20;
   std::string floor_key;
