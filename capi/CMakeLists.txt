@@ -13,6 +13,7 @@ set(exporting skiff_capi skiff_cluster skiff_operations skiff_server skiff_worke
 set(rooms ${exporting} skiff_harness skiff_extensions skiff_images skiff_datadir
   skiff_options
   skiff_loops skiff_node skiff_blobs skiff_apiserver skiff_controllers skiff_scheduler
+  skiff_egress
   skiff_network skiff_dns skiff_ingress skiff_runtime skiff_store skiff_streaming skiff_client
   skiff_raft skiff_grpc skiff_config skiff_http skiff_cel skiff_api skiff_pch
   skiff_dashboard skiff_proto skiff_base skiff_head_bytes)

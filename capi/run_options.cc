@@ -1,6 +1,7 @@
 #include "capi/run_options.h"
 
 #include <map>
+#include <optional>
 #include <variant>
 
 #include "absl/strings/numbers.h"
@@ -9,13 +10,14 @@
 #include "api/json_value.h"
 #include "base/status.h"
 #include "capi/internal.h"
+#include "sdk/egress/egress_options.h"
 
 namespace skiff::capi {
 namespace {
 
 using TextMap = std::map<std::string, std::string>;
-using RunField =
-    std::variant<std::string*, int*, bool*, absl::Duration*, TextMap*, std::vector<std::string>*>;
+using RunField = std::variant<std::string*, int*, bool*, absl::Duration*, TextMap*,
+                              std::vector<std::string>*, std::optional<Egress>*>;
 
 std::vector<std::pair<absl::string_view, RunField>> RunFields(RunOptions* run) {
   return {{"env", &run->env},
@@ -38,7 +40,7 @@ std::vector<std::pair<absl::string_view, RunField>> RunFields(RunOptions* run) {
           {"runTimeoutMs", &run->run_timeout},
           {"retries", &run->retries},
           {"ttlMs", &run->ttl},
-          {"network", &run->network},
+          {"network", &run->egress},
           {"userNamespace", &run->user_namespace},
           {"strict", &run->strict},
           {"queue", &run->queue},
@@ -49,6 +51,7 @@ std::vector<std::pair<absl::string_view, RunField>> RunFields(RunOptions* run) {
 // Each overload returns whether the value has the field's type.
 struct RunFieldReader {
   const api::JsonValue& value;
+  absl::Status* cause;  // May get the reason for a false result.
 
   bool IsNumber() const { return value.type() == api::JsonValue::Type::kNumber; }
   bool operator()(std::string* out) const {
@@ -80,6 +83,12 @@ struct RunFieldReader {
     }
     return value.is_array();
   }
+  bool operator()(std::optional<Egress>* out) const {
+    const absl::StatusOr<Egress> egress = sdk::ParseEgress(value);
+    if (egress.ok()) *out = *egress;
+    *cause = egress.status();
+    return egress.ok();
+  }
 };
 
 absl::Status ReadRunOptions(const std::string& json, RunOptions* out) {
@@ -93,7 +102,9 @@ absl::Status ReadRunOptions(const std::string& json, RunOptions* out) {
   for (const auto& [key, value] : options->entries()) {
     auto field = fields.begin();
     while (field != fields.end() && field->first != key) ++field;
-    if (field != fields.end() && std::visit(RunFieldReader{value}, field->second)) continue;
+    absl::Status cause;
+    if (field != fields.end() && std::visit(RunFieldReader{value, &cause}, field->second)) continue;
+    if (!cause.ok()) return Annotate(cause, absl::StrCat("the argument `options`: \"", key, "\""));
     const auto name = [](std::string* text, const auto& each) {
       absl::StrAppend(text, each.first);
     };

@@ -639,7 +639,9 @@ SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_sp
  * Secrets) or "rootfs" (the path of a directory or tar), and "steps", each one of
  *   {"run":[WORD…]}   {"aptInstall":[PACKAGE…]}   {"pipInstall":[PACKAGE…],"indexUrl":URL}
  *   {"copy":[SOURCE,DESTINATION]}   {"env":{NAME:VALUE}}   {"workdir":DIRECTORY}
- * The first three run as pods in `name_space`, and take "secrets":[NAME…] as variables.
+ * The first three run as pods in `name_space`. They take "secrets":[NAME…] as variables, and
+ * "network" as skiff_job_run does. "pipInstall" also takes files of this machine:
+ * "requirements":[PATH…] and "wheels":[PATH…].
  * `on_progress` (may be NULL) gets text on a thread of the cluster: the steps, pulls, and the
  * output of commands. `*reference` is the caller's. INVALID: the definition; the message names the
  * member or step. CONFLICT: a step failed, and the message has its command and the end of its
@@ -687,7 +689,8 @@ SKIFF_API skiff_code skiff_image_save_container(skiff_cluster* cluster, const ch
  *   quantities:         cpu, memory (both request and limit), disk
  *   integers:           gpus, pids, retries, priority
  *   milliseconds:       timeoutMs (then the Job is stopped and fails), runTimeoutMs, ttlMs
- *   booleans:           network, userNamespace, strict
+ *   booleans:           userNamespace, strict
+ *   network:            true, false, "public" or {"allow":[DESTINATION…]} (docs/egress.md)
  *   arrays of strings:  outputs, secrets, pullSecrets
  *   objects of strings: env, annotations, labels, volumes
  * A simulated container ends at once unless annotations say otherwise. INVALID: an option is
@@ -785,6 +788,14 @@ SKIFF_API skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_s
 SKIFF_API skiff_code skiff_job_logs(skiff_cluster* cluster, const char* name_space,
                                     const char* name, const char* container, int64_t offset_bytes,
                                     char** data, size_t* size, skiff_error** error);
+
+/* What the egress rules have refused the Job's pods so far, also after their end (docs/egress.md).
+ * `*refusals` is the caller's, and gets the JSON
+ *   {"entries":[{"kind","destination","count","lastTimeMs"}…],"unlisted":N}
+ * NOT_FOUND: no such Job. FORBIDDEN: the user may not update pods. TIMEOUT: a pod's node has not
+ * answered. Blocks for at most 30 seconds for each pod. */
+SKIFF_API skiff_code skiff_job_refusals(skiff_cluster* cluster, const char* name_space,
+                                        const char* name, char** refusals, skiff_error** error);
 
 /* Checks the arguments of skiff_job_run_with for this cluster, and creates nothing. INVALID as
  * there. UNSUPPORTED: the cluster would ignore an option. The API server may still reject the Job.

@@ -1,6 +1,7 @@
 #include "base/status.h"
 #include "capi/internal.h"
 #include "capi/run_options.h"
+#include "sdk/egress/egress_options.h"
 #include "sdk/jobs/job_report.h"
 #include "skiff/jobs.h"
 
@@ -139,6 +140,18 @@ skiff_code skiff_job_cancel(skiff_cluster* cluster, const char* name_space, cons
     const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
     SKIFF_ASSIGN_OR_RETURN(const skiff::JobResult ended, job.Cancel(Limit(timeout_ms)));
     if (result != nullptr) *result = CopyOut(skiff::capi::JobResultJson(ended));
+    return absl::OkStatus();
+  });
+}
+
+skiff_code skiff_job_refusals(skiff_cluster* cluster, const char* name_space, const char* name,
+                              char** refusals, skiff_error** error) {
+  return Guard(error, [&]() -> absl::Status {
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Job job, JobHandle(cluster, name_space, name));
+    SKIFF_RETURN_IF_ERROR(Check({Pointer("refusals", refusals)}));
+    const std::shared_ptr<skiff::Cluster> held = cluster->cluster;
+    SKIFF_ASSIGN_OR_RETURN(const skiff::Refusals listed, job.ListRefusals());
+    *refusals = CopyOut(skiff::sdk::EncodeRefusals(listed));
     return absl::OkStatus();
   });
 }

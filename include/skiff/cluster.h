@@ -31,6 +31,7 @@
 #include "absl/time/time.h"
 #include "skiff/backups.h"
 #include "skiff/connect.h"
+#include "skiff/egress.h"
 #include "skiff/extend.h"
 #include "skiff/faults.h"
 #include "skiff/files.h"
@@ -332,6 +333,8 @@ struct RunOptions {
   std::map<std::string, Input> inputs = {};
   std::optional<Input> stdin_input = {};
   ProgressCallback progress = {};  // For the upload of the inputs.
+
+  std::optional<Egress> egress = {};  // If set, it takes the place of `network`.
 };
 
 class Job;  // skiff/jobs.h

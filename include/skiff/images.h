@@ -11,11 +11,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "skiff/egress.h"
 
 namespace skiff {
 
@@ -28,6 +30,10 @@ struct ImageStep {
   // Secrets whose keys are variables while the step runs. Their values do not affect the cache.
   std::vector<std::string> secrets = {};
   std::string index_url = {};  // Of kPipInstall. Empty: pip's default.
+  // Of kPipInstall: requirements files and wheels on the caller's machine.
+  std::vector<std::string> requirements = {};
+  std::vector<std::string> wheels = {};
+  std::optional<Egress> egress = {};  // Of a step that runs in a pod. Unset: the pod network.
 };
 
 // A base image and the steps that change it. Each method returns a longer copy.
@@ -44,7 +50,7 @@ struct ImageDefinition {
   }
   static ImageDefinition FromRootfs(std::string path) { return {.rootfs = std::move(path)}; }
 
-  // These three run in a pod, as root, with the pod network. No shell is implied.
+  // These run in a pod, as root, with the pod network. No shell is implied.
   [[nodiscard]] ImageDefinition Run(std::vector<std::string> command,
                                     std::vector<std::string> secrets = {}) const {
     return With({.arguments = std::move(command), .secrets = std::move(secrets)});
@@ -57,6 +63,20 @@ struct ImageDefinition {
     return With({.kind = ImageStep::Kind::kPipInstall,
                  .arguments = std::move(packages),
                  .index_url = std::move(index_url)});
+  }
+  // Installs from a requirements file on the caller's machine, with the local files that it names.
+  [[nodiscard]] ImageDefinition PipInstallRequirements(std::string path,
+                                                       std::string index_url = "") const {
+    return With({.kind = ImageStep::Kind::kPipInstall,
+                 .index_url = std::move(index_url),
+                 .requirements = {std::move(path)}});
+  }
+  // Limits what the last step so far may reach.
+  [[nodiscard]] ImageDefinition Reaching(Egress egress) const {
+    ImageDefinition limited = *this;
+    if (limited.steps.empty()) limited.steps.emplace_back();  // The build rejects an empty step.
+    limited.steps.back().egress = std::move(egress);
+    return limited;
   }
   // Copies a file, or the content of a directory, from the caller's machine. Root owns the copies.
   [[nodiscard]] ImageDefinition Copy(std::string source, std::string destination) const {

@@ -51,6 +51,9 @@ class SKIFF_EXPORT Job {
   absl::StatusOr<JobResult> Cancel(absl::Duration timeout) const;
   // The log so far of the newest pod that has started; empty if there is none.
   absl::StatusOr<std::string> Logs(const std::string& container = "") const;
+  // What the egress rules have refused the Job's pods so far, also after their end. It needs the
+  // right to update pods. kDeadlineExceeded: a pod's node has not answered in 30 seconds.
+  absl::StatusOr<Refusals> ListRefusals() const;
 
   // Names a file or directory among this Job's outputs, as an input of another Job.
   Input Output(std::string path) const {

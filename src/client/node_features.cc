@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/container_annotations.h"
+#include "api/egress.h"
 #include "api/local_path.h"
 #include "api/pod_isolation.h"
 #include "api/storage.h"
@@ -116,6 +117,9 @@ constexpr NodeFeature kNodeFeatures[] = {
     {"SkiffReadOnlyBlock", "read-only block claims", HasReadOnlyBlockClaim, NodeFeature::kStandard},
     {kBlobsFeature, "large inputs, uploads and other Jobs' outputs",
      [](const PodWithClaims& subject) { return HasDataInputs(subject.pod.metadata()); }},
+    {"SkiffEgress", "egress rules",
+     [](const PodWithClaims& subject) { return api::HasEgressRules(subject.pod.metadata()); },
+     NodeFeature::kEvicts},
 };
 static_assert(std::size(kNodeFeatures) <= NodeFeatureSet().size());
 

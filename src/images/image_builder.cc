@@ -91,8 +91,7 @@ absl::StatusOr<std::vector<BuildStage>> PlanStages(const ImageDefinition& defini
       stage.step = &definition.steps[i - 1];
       stage.heading = absl::StrCat("step ", i, " of ", definition.steps.size(), ": ",
                                    sdk::DescribeImageStep(*stage.step));
-      if (stage.step->kind == ImageStep::Kind::kCopy)
-        stage.input = sdk::BuildInput{stage.step->arguments[0]};
+      stage.input = sdk::InputOfStep(*stage.step);
     }
     if (stage.input) {
       const auto digest = inputs->Digest(*stage.input);
@@ -180,6 +179,18 @@ absl::StatusOr<std::string> DeriveImage(const ImageTask& task, const BuildStage&
   return config.Commit(task.store(), *staging, stage.naming);
 }
 
+// Returns an image that holds the input of a pip_install step, for an image volume of its pod.
+absl::StatusOr<std::string> ImportPipFiles(const ImageTask& task, const BuildStage& stage,
+                                           const std::string& name_space,
+                                           sdk::BuildInputs* inputs) {
+  sdk::ImageNaming naming;
+  naming.repository = sdk::ClusterRepository(name_space, "pip-files");
+  naming.alias = absl::StrCat(naming.repository, "-cache@", stage.input_digest);
+  if (const auto cached = CachedReference(*task.store(), naming.alias)) return *cached;
+  SKIFF_ASSIGN_OR_RETURN(const runtime::ByteSource tar, OpenVerified(task, stage, inputs));
+  return sdk::ImportRootfs(task.store(), tar, sdk::ImageConfig(), naming);
+}
+
 absl::StatusOr<std::string> BuildOneStage(const ImageTask& task, const BuildStage& stage,
                                           const std::string& parent, const std::string& name_space,
                                           sdk::BuildInputs* inputs) {
@@ -190,8 +201,12 @@ absl::StatusOr<std::string> BuildOneStage(const ImageTask& task, const BuildStag
   if (stage.step == nullptr || sdk::CommandOfImageStep(*stage.step).words.empty()) {
     return DeriveImage(task, stage, parent, inputs);
   }
+  std::string pip_files;
+  if (stage.input) {
+    SKIFF_ASSIGN_OR_RETURN(pip_files, ImportPipFiles(task, stage, name_space, inputs));
+  }
   return RunStepInPod(task, {name_space, StepPodName(*task.store(), stage.naming.alias), parent,
-                             *stage.step, stage.naming});
+                             *stage.step, stage.naming, pip_files});
 }
 
 }  // namespace

@@ -31,7 +31,8 @@ class UploadedInputs final : public sdk::BuildInputs {
                        StreamReader* body, runtime::ImageStore* store) {
     const std::vector<sdk::BuildInput> inputs = sdk::InputsOfDefinition(definition);
     if (inputs.size() != (described == nullptr ? 0 : described->items().size())) {
-      return api::BadRequest("inputs must have an entry for the rootfs and for each copy step");
+      return api::BadRequest(
+          "inputs must have an entry for the rootfs and for each step with files");
     }
     for (size_t i = 0; i < inputs.size(); ++i) {
       const api::JsonValue& entry = described->items()[i];

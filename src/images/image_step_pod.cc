@@ -11,7 +11,10 @@
 #include "client/node_features.h"
 #include "images/stream_reader.h"
 #include "runtime/image/manifest.h"
+#include "sdk/egress/egress_calls.h"
+#include "sdk/egress/egress_options.h"
 #include "sdk/images/image_definition.h"
+#include "sdk/images/pip_files.h"
 #include "sdk/pods/workload_pods.h"
 #include "sdk/queues/read_report.h"
 
@@ -22,6 +25,7 @@ constexpr char kStepContainer[] = "step";
 constexpr char kImageBuildLabel[] = "skiff.dev/image-build";
 constexpr size_t kKeptStepOutputBytes = 8 << 10;
 constexpr absl::Duration kStepCancellationInterval = absl::Milliseconds(200);
+constexpr absl::Duration kStepRefusalsTimeout = absl::Seconds(10);
 constexpr int kIntervalsBetweenReports = 25;
 
 // Kubernetes would expand $(NAME).
@@ -29,7 +33,7 @@ std::string WithoutExpansion(const std::string& text) {
   return absl::StrReplaceAll(text, {{"$", "$$"}});
 }
 
-std::string StepPodManifest(const StepPodRequest& request, bool has_volumes) {
+absl::StatusOr<std::string> StepPodManifest(const StepPodRequest& request, bool has_volumes) {
   auto pod = std::make_unique<corev1::Pod>();
   pod->mutable_metadata()->set_name(request.name);
   (*pod->mutable_metadata()->mutable_labels())[kImageBuildLabel] = "true";
@@ -61,6 +65,16 @@ std::string StepPodManifest(const StepPodRequest& request, bool has_volumes) {
     container->add_env_from()->mutable_secret_ref()->mutable_local_object_reference()->set_name(
         secret);
   }
+  if (!request.pip_files.empty()) {
+    corev1::Volume* const volume = spec->add_volumes();
+    volume->set_name("pip-files");
+    volume->mutable_volume_source()->mutable_image()->set_reference(request.pip_files);
+    corev1::VolumeMount* const mount = container->add_volume_mounts();
+    mount->set_name(volume->name());
+    mount->set_mount_path(sdk::kPipFilesDir);
+  }
+  SKIFF_RETURN_IF_ERROR(
+      sdk::ApplyEgress(request.step.egress.value_or(Egress::All()), pod->mutable_metadata(), spec));
   return *api::Object::Make(std::move(pod))->Json();
 }
 
@@ -104,7 +118,8 @@ class StepPod {
 
   absl::Status Create() {
     SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, task_.store()->Find(request_.image));
-    const std::string manifest = StepPodManifest(request_, !image.volumes.empty());
+    SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
+                           StepPodManifest(request_, !image.volumes.empty()));
     absl::Status created = task_.objects->Create(manifest, request_.name_space).status();
     if (!absl::IsAlreadyExists(created)) return created;
     SKIFF_RETURN_IF_ERROR(Delete());
@@ -126,13 +141,28 @@ class StepPod {
     if (const std::string failure = FailureOfStep(pod); !failure.empty()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the command `", absl::StrJoin(sdk::CommandOfImageStep(request_.step).words, " "), "` ",
-          failure, output_.empty() ? "" : "; its output ends with:\n", PrintableOutput()));
+          failure, DescribeRefusals(*object), output_.empty() ? "" : "; its output ends with:\n",
+          PrintableOutput()));
     }
     return SnapshotContainer(task_, pod, kStepContainer, sdk::DescribeImageStep(request_.step),
                              request_.naming);
   }
 
  private:
+  // Returns "" if there are none, or if they cannot be read.
+  std::string DescribeRefusals(const api::Object& pod) const {
+    constexpr size_t kMostShown = 10;
+    const Refusals refusals =
+        sdk::ListRefusals(*task_.objects, pod, kStepRefusalsTimeout).value_or(Refusals());
+    std::string out;
+    for (size_t i = 0; i < refusals.entries.size(); ++i) {
+      if (i == kMostShown) return out + " and more";
+      absl::StrAppend(&out, i == 0 ? "; its network refused " : ", ",
+                      refusals.entries[i].destination, " (", refusals.entries[i].kind, ")");
+    }
+    return out;
+  }
+
   // A message must be UTF-8, which a JSON string ensures.
   std::string PrintableOutput() const {
     const auto text = api::JsonValue::Parse(api::JsonString(output_));

@@ -16,6 +16,7 @@ struct StepPodRequest {
   std::string image;
   const ImageStep& step;
   sdk::ImageNaming naming;
+  std::string pip_files = {};  // An image to mount at sdk::kPipFilesDir, if any.
 };
 
 // Returns the new image's reference. The pod is deleted in every case. kFailedPrecondition: the

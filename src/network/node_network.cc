@@ -257,6 +257,13 @@ absl::Status NodeNetwork::AwaitPolicies(const std::string& pod_uid, uint32_t num
   return result;
 }
 
+void NodeNetwork::AddGate(PodLinks::Gate gate) {
+  pods_->SetGate([this, gate = std::move(gate)](const std::string& pod_uid, uint32_t number) {
+    SKIFF_RETURN_IF_ERROR(AwaitPolicies(pod_uid, number));
+    return gate(pod_uid, number);
+  });
+}
+
 absl::Status NodeNetwork::Stop(bool remove) {
   if (reconciler_ != nullptr) RunOnLoop(loop_, [this] { reconciler_.reset(); });
   if (!remove) return absl::OkStatus();

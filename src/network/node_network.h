@@ -42,6 +42,9 @@ class NodeNetwork {
   // Moves the overlay, node ports and policies to another address of the machine.
   void SetUnderlay(const std::vector<NodeLayout>& moved);
 
+  // Adds a gate that pods pass after that of NetworkPolicy. Call before any Attach.
+  void AddGate(PodLinks::Gate gate);
+
   PodLinks* pods() { return pods_.get(); }
   const NodeNamespace& node() const { return *node_; }
 

@@ -4,11 +4,16 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+
+namespace skiff::api {
+class Object;
+}  // namespace skiff::api
 
 namespace skiff::network {
 
@@ -36,6 +41,10 @@ class PodNetwork {
                                            const std::set<std::string>& /*leaving*/) {
     return true;
   }
+  // Gets each version of each of the node's pods, before any Attach for it, and does not block.
+  // `before` is null for a new pod, and `now` for one that is gone.
+  virtual void OnPod(const std::shared_ptr<const api::Object>& /*before*/,
+                     const std::shared_ptr<const api::Object>& /*now*/) {}
 };
 
 }  // namespace skiff::network

@@ -274,6 +274,7 @@ void Node::OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now) {
     for (const std::string& uid : orphans) Sync(uid);
     return;
   }
+  for (const auto& [runtime, network] : options_.networks) network->OnPod(before, now);
   const std::string& uid = now != nullptr ? now->meta().uid() : before->meta().uid();
   if (now != nullptr && before != nullptr && before->meta().uid() != uid) {
     // Replaced under the same name between two looks.

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/container_annotations.h"
+#include "api/egress.h"
 #include "api/system_objects.h"
 #include "base/status.h"
 #include "node/config/pod_rules.h"
@@ -265,6 +266,12 @@ void Node::StartSandbox(const std::string& uid) {
       context_.HasOwnAddress(*pod) ? context_.NetworkOf(*runtime) : nullptr;
   auto address = std::make_shared<network::PodAddress>();
   if (context_.HasHostAddress(*pod)) {
+    if (api::HasEgressRules(typed.metadata())) {
+      Say(*pod, "Warning", "FailedCreatePodSandBox",
+          "Failed to create pod sandbox: egress rules need a pod network, and this pod would "
+          "share the node's");
+      return Pause(uid, kRetry);
+    }
     address->ip = options_.host_ip;
     address->secondary_ip = options_.secondary_host_ip;
   }

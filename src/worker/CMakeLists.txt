@@ -1,3 +1,3 @@
 skiff_room(worker DIRS nodes remote
   DEPS skiff_sdk skiff_datadir skiff_node skiff_network skiff_dns skiff_ingress skiff_runtime
-    skiff_streaming)
+    skiff_egress skiff_streaming)

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "api/egress.h"
 #include "api/node_network.h"
 #include "api/system_objects.h"
 #include "base/fnv1a.h"
@@ -201,7 +202,7 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   SKIFF_RETURN_IF_ERROR(OpenNetwork(index, layouts, &parts));
   SKIFF_RETURN_IF_ERROR(ServeDns(parts.network.get()));
   parts.network->AwaitServices();
-  kubelet->networks["linux"] = parts.network->pods();
+  kubelet->networks["linux"] = parts.egress.get();
   if (rootless_ != nullptr) return absl::OkStatus();
   SetHostIps(layouts, kubelet);
   if (index != 0) return absl::OkStatus();
@@ -240,8 +241,10 @@ absl::Status Machine::OpenRuntimes(int index, const node::NodeOptions& kubelet, 
 }
 
 // Chooses the machine's address in the other family and the subnet for direct routing, and
-// publishes that subnet with the underlay address.
+// publishes that subnet with the underlay address and the machine's public addresses.
 absl::Status Machine::DescribeUnderlay(Layouts* layouts, node::NodeOptions* kubelet) const {
+  SKIFF_ASSIGN_OR_RETURN(kubelet->annotations[api::kPublicAddressesAnnotation],
+                         network::egress::DescribePublicAddresses());
   kubelet->annotations[api::kDirectRoutingAnnotation] = "";
   for (network::NodeLayout& layout : *layouts) {
     kubelet->annotations[api::kUnderlayAddressAnnotation] =
@@ -345,6 +348,9 @@ absl::Status Machine::OpenNetwork(int index, const Layouts& layouts, NodeParts* 
       absl::StrFormat("s%05xn%d", Fnv1a(options_.data_dir) & 0xfffff, index)));
   SKIFF_ASSIGN_OR_RETURN(
       parts->network, network::NodeNetwork::Open(layouts, options_.client, &network_loop_, logger));
+  SKIFF_ASSIGN_OR_RETURN(parts->egress, network::egress::EgressNetwork::Open(
+                                            parts->network.get(), options_.network.domain,
+                                            options_.client, &network_loop_, logger));
   // Running pods may be attached to a bridge of version 0.1, or to a namespace that has ended.
   network::PodLinks* const links = parts->network->pods();
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::PodState> pods, parts->containers->List());
@@ -416,6 +422,7 @@ absl::Status Machine::Stop(bool remove) {
   remove = remove || (options_.underlay.IsUnspecified() && !HasPods());
   absl::Status result;
   for (NodeParts& parts : nodes_) {
+    parts.egress.reset();
     if (parts.network != nullptr) result.Update(parts.network->Stop(/*remove=*/false));
   }
   for (NodeParts& parts : nodes_) {

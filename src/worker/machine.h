@@ -14,6 +14,7 @@
 #include "base/uv_executor.h"
 #include "network/address_watch.h"
 #include "network/dns/cluster_dns.h"
+#include "network/egress/egress_network.h"
 #include "network/ingress/ingress_controller.h"
 #include "network/node_network.h"
 #include "node/node.h"
@@ -82,6 +83,7 @@ class Machine {
     std::unique_ptr<runtime::SandboxRuntime> containers;
     std::unique_ptr<runtime::SandboxRuntime> processes;
     std::unique_ptr<network::NodeNetwork> network;
+    std::unique_ptr<network::egress::EgressNetwork> egress;
   };
   using Layouts = std::vector<network::NodeLayout>;  // The primary family first.
   absl::StatusOr<Layouts> PlanLayouts(int index, const node::NodeOptions& kubelet) const;

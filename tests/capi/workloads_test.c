@@ -91,6 +91,11 @@ TEST(AJobIsRunAwaitedAndCancelledOnAVirtualClock) {
   OK(skiff_job_cancel(c, NULL, name, SOON_MS, &result, &error));
   CHECK(had(result, "\"succeeded\":true") && had(name, "run-"));
 
+  OK(skiff_job_run(c, NULL, "x", NULL, "{\"network\":{\"allow\":[\"a.b\"]}}", &name, &error));
+  OK(skiff_job_refusals(c, NULL, name, &result, &error));
+  CHECK(had(result, "{\"entries\":[],\"unlisted\":0}") && had(name, "run-"));
+  FAILS(SKIFF_NOT_FOUND, "absent", skiff_job_refusals(c, NULL, "absent", &result, &error));
+
   OK(skiff_job_run(c, NULL, "x", NULL, "{\"name\":\"big\",\"cpu\":\"64\"}", &name, &error));
   OK(skiff_settle(c, SOON_MS, &error));
   FAILS(SKIFF_TIMEOUT, "Insufficient cpu", skiff_wait_job(c, NULL, name, 1, &result, &error));

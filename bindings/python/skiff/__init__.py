@@ -23,6 +23,7 @@ from .harness import SavedCluster
 from .images import Image, ImageInfo
 from .limitations import HostLimitation, HostLimitationWarning
 from .members import Member, MemberInfo, restore_snapshot, save_offline
+from .network import Allow, Refusal, Refusals
 from .objects import UserObjects
 from .queues import Queue, QueueStatus
 from .results import ExecResult, JobOutput, MapResult, Response
@@ -44,6 +45,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Offer", "OfferedNode", "OfferedPod", "Scheduler", "scheduler",
            "HostLimitation", "HostLimitationWarning",
            "Image", "ImageInfo",
+           "Allow", "Refusal", "Refusals",
            "Backup", "BackupClaim", "RestoredBackup", "RestoredClaim", "extract_claim",
            "list_backups", "restore_backup", "verify_backup",
            "Worker", "create_join_token", "JoinToken", "list_join_tokens", "revoke_join_token",

@@ -106,6 +106,7 @@ _FUNCTIONS = {
     "skiff_reader_free": (None, _PV),
     "skiff_progress_line": (_I, _L, _L, _L, _I, _PV, _PV),
     "skiff_job_check": (_I, _V, _S, ctypes.POINTER(_S), _S, _V, ctypes.c_size_t, _PV),
+    "skiff_job_refusals": (_I, _V, _S, _S, _PV, _PV),
     "skiff_job_logs": (_I, _V, _S, _S, _S, _L, _PV, _PZ, _PV),
     "skiff_operation_fd": (_I, _V),
     "skiff_operation_next": (_I, _V, _L, _V, _PV),

@@ -18,6 +18,7 @@ from ._pollable import strings
 from ._sandbox_library import milliseconds
 from ._transfer import Progress, Readable, Transfer
 from .files import OutputRef, SavedOutputs, Upload, UploadInfo, ask, upload_of
+from .network import Refusals, network_json, refusals_of
 
 MAX_INPUT_BYTES = 32 << 20  # Where the cluster stores no blobs.
 Uploadable = Union[bytes, str, os.PathLike[str], Readable]
@@ -91,6 +92,8 @@ def _json_option(name: str, value: Any) -> Any:
         return max(-1e15, min(1e15, value * 1000))
     if name in ("cpu", "memory", "disk", "user", "workdir"):
         return str(value)
+    if name == "network":
+        return network_json(value)
     if name in ("env", "volumes"):
         return {str(key): str(each) for key, each in value.items()}
     if name in ("outputs", "secrets", "pull_secrets"):
@@ -146,6 +149,11 @@ async def upload(backend: Backend, io: IO, content: Uploadable, name: str | None
     await io.transfer(transfer,
                       lambda: stored.append(ask(backend, lib.skiff_upload_create, *arguments)))
     return upload_of(backend, stored[0])
+
+
+async def refusals(backend: Backend, io: IO, job: str, namespace: str) -> Refusals:
+    return refusals_of(await io.call(ask, backend, lib.skiff_job_refusals, text(namespace),
+                                     text(job)))
 
 
 async def save_outputs(backend: Backend, io: IO, job: str, namespace: str,

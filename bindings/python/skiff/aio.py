@@ -36,6 +36,7 @@ from .files import OutputRef, SavedOutputs, UploadInfo, open_output
 from .images import Image, ImageInfo
 from .limitations import HostLimitation
 from .members import Member
+from .network import Network, Refusals
 from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox_pool import MAX_IDLE
@@ -141,6 +142,10 @@ class Job:
                     start_timeout: float | None = None) -> AsyncGenerator[bytes, None]:
         return self._operations.follow_logs(f"jobs.batch/{self.name}", container, self.namespace,
                                             offset, start_timeout)
+
+    async def refusals(self) -> Refusals:
+        return await _run.refusals(self._operations.backend, self._operations.io, self.name,
+                                   self.namespace)
 
     def output(self, path: str | os.PathLike[str]) -> OutputRef:
         return OutputRef(self.name, self.namespace, os.fspath(path))
@@ -252,7 +257,7 @@ class Client(_Opened):
                   pull_secrets: Sequence[str] | None = None, gpus: int = 0,
                   gpu_resource: str = "nvidia.com/gpu", disk: int | str | None = None,
                   pids: int | None = None, run_timeout: float | None = None, retries: int = 0,
-                  ttl: float | None = None, network: bool = True, user_namespace: bool = False,
+                  ttl: float | None = None, network: Network = True, user_namespace: bool = False,
                   strict: bool = False, queue: str | None = None, priority: int = 0,
                   queue_user: str | None = None, progress: Progress = None) -> Job:
         options = _run.keywords(locals())

@@ -20,6 +20,7 @@ from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from ._transfer import Progress
 from .files import OutputRef, SavedOutputs, Upload, UploadInfo, ask, open_output, upload_of
 from .images import Image
+from .network import Network, Refusals
 from .queues import Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox import Sandbox
@@ -72,6 +73,10 @@ class Job:
         """Waits for a pod to start, and yields its log until the container ends."""
         return iterate(self._operations.follow_logs(f"jobs.batch/{self.name}", container,
                                                     self.namespace, offset, start_timeout))
+
+    def refusals(self) -> Refusals:
+        """Returns what the egress rules have refused the Job so far, also after its end."""
+        return complete(_run.refusals(self._operations.backend, IO(), self.name, self.namespace))
 
     def output(self, path: str | os.PathLike[str]) -> OutputRef:
         """Names a file or directory among the outputs, for the `files` or `stdin` of another Job.
@@ -183,7 +188,7 @@ class Client(Backend):
             pull_secrets: Sequence[str] | None = None, gpus: int = 0,
             gpu_resource: str = "nvidia.com/gpu", disk: int | str | None = None,
             pids: int | None = None, run_timeout: float | None = None, retries: int = 0,
-            ttl: float | None = None, network: bool = True, user_namespace: bool = False,
+            ttl: float | None = None, network: Network = True, user_namespace: bool = False,
             strict: bool = False, queue: str | None = None, priority: int = 0,
             queue_user: str | None = None, progress: Progress = None) -> Job:
         """Creates a Job that runs one container, and returns without waiting. docs/run.md

@@ -5,17 +5,25 @@ import json
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Union
 
 from . import errors
 from ._manifests import command_words
+from .network import Network, network_json
+
+_Path = Union[str, os.PathLike[str]]
+
+
+def _flat(given: Iterable[Any]) -> list[Any]:
+    """Flattens values and lists of values."""
+    values: list[Any] = []
+    for each in given:
+        values += each if isinstance(each, Iterable) and not isinstance(each, str) else [each]
+    return values
 
 
 def _names(what: str, given: Iterable[str | Iterable[str]]) -> list[str]:
-    """Flattens names and lists of names."""
-    names: list[str] = []
-    for each in given:
-        names += each if isinstance(each, Iterable) and not isinstance(each, str) else [each]
+    names = _flat(given)
     for name in names:
         if not isinstance(name, str):
             raise TypeError(f"{what}: want a str, not {type(name).__name__}")
@@ -27,6 +35,11 @@ def _local_path(what: str, path: str | os.PathLike[str]) -> str:
     if not text or "\0" in text:
         raise errors.InvalidError(f"{what}: the path is empty or has a zero byte")
     return os.path.abspath(text)
+
+
+def _pod_options(secrets: str | Iterable[str], network: Network) -> dict[str, Any]:
+    options: dict[str, Any] = {"secrets": _names("secrets", [secrets])}
+    return options if network is True else {**options, "network": network_json(network)}
 
 
 @dataclass(frozen=True, repr=False)
@@ -63,22 +76,33 @@ class Image:
         compressed."""
         return cls(json.dumps({"rootfs": _local_path("from_rootfs", path), "steps": []}))
 
-    def run(self, command: str | Sequence[str], *, secrets: str | Iterable[str] = ()) -> Image:
+    def run(self, command: str | Sequence[str], *, secrets: str | Iterable[str] = (),
+            network: Network = True) -> Image:
         """Runs a command as root in a pod; a str is passed to `sh -c`. The keys of `secrets` are
-        variables of this step only, and their values do not affect the cache."""
-        return self._with(run=command_words(command), secrets=_names("secrets", [secrets]))
+        variables of this step only, and their values do not affect the cache. `network` is what
+        the step may reach, as in `Client.run`."""
+        return self._with(run=command_words(command), **_pod_options(secrets, network))
 
-    def apt_install(self, *packages: str | Iterable[str],
-                    secrets: str | Iterable[str] = ()) -> Image:
+    def apt_install(self, *packages: str | Iterable[str], secrets: str | Iterable[str] = (),
+                    network: Network = True) -> Image:
         """Updates the package lists, installs without recommendations, and deletes the lists."""
-        return self._with(aptInstall=_names("packages", packages),
-                          secrets=_names("secrets", [secrets]))
+        return self._with(aptInstall=_names("packages", packages), **_pod_options(secrets, network))
 
-    def pip_install(self, *packages: str | Iterable[str], index_url: str | None = None,
-                    secrets: str | Iterable[str] = ()) -> Image:
-        """Installs requirements such as "numpy==2.1.0" with the image's `python3 -m pip`."""
-        return self._with(pipInstall=_names("packages", packages), indexUrl=index_url or "",
-                          secrets=_names("secrets", [secrets]))
+    def pip_install(self, *packages: _Path | Iterable[_Path],
+                    requirements: _Path | Iterable[_Path] = (), index_url: str | None = None,
+                    secrets: str | Iterable[str] = (), network: Network = True) -> Image:
+        """Installs with the image's `python3 -m pip`. A package is a str such as "numpy==2.1.0",
+        or the Path of a wheel on this machine. `requirements` names requirements files on this
+        machine, which may name other files and wheels there."""
+        given = _flat(packages)
+        files = {"requirements": [_local_path("requirements", each)
+                                  for each in _flat([requirements])],
+                 "wheels": [_local_path("pip_install", each) for each in given
+                            if isinstance(each, os.PathLike)]}
+        names = [each for each in given if not isinstance(each, os.PathLike)]
+        return self._with(pipInstall=_names("packages", names), indexUrl=index_url or "",
+                          **{key: paths for key, paths in files.items() if paths},
+                          **_pod_options(secrets, network))
 
     def copy(self, source: str | os.PathLike[str], destination: str | os.PathLike[str]) -> Image:
         """Copies a file, or the content of a directory, from this machine. A file goes into

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "api/egress.h"
 #include "api/pod_isolation.h"
 #include "api/validation/addresses.h"
 #include "api/validation/kinds.h"
@@ -87,6 +88,15 @@ void CheckNeedsNoNetwork(const corev1::PodSpec& spec, const Path& path, ErrorLis
   });
 }
 
+void CheckEgressRules(const std::string& value, const corev1::PodSpec& spec, const Path& path,
+                      ErrorList* errors) {
+  if (const auto rules = EgressRules::Parse(value); !rules.ok()) {
+    errors->Invalid(path, value, std::string(rules.status().message()));
+  }
+  if (spec.host_network())
+    errors->Forbidden(path, "a pod with egress rules cannot have hostNetwork");
+}
+
 // Whether it stays as the pod was made with it; `what` it is, for those who try to change it.
 bool IsFixed(const std::string& key, absl::string_view* what) {
   if (absl::StartsWith(key, kAppArmor)) {
@@ -158,8 +168,13 @@ void CheckPodAnnotations(const Labels& annotations, const corev1::PodSpec& spec,
                       "must set spec.nodeName if mirror pod annotation is set");
     } else if (key == kDeletionCost && !IsDeletionCost(value)) {
       errors->Invalid(path.Key(key), value, "must be a 32bit integer");
+    } else if (key == kEgressAnnotation) {
+      CheckEgressRules(value, spec, path.Key(key), errors);
+    } else if (key == kPodNetworkAnnotation && value == kFilteredNetwork) {
+      CheckEgressRules("none", spec, path.Key(key), errors);
     } else if (key == kPodNetworkAnnotation && value != kNoNetwork) {
-      errors->Invalid(path.Key(key), value, "must be \"none\"; leave it out for the pod network");
+      errors->Invalid(path.Key(key), value,
+                      "must be \"none\" or \"filtered\"; leave it out for the pod network");
     } else if (key == kPodNetworkAnnotation) {
       CheckNeedsNoNetwork(spec, path.Key(key), errors);
     } else if (key == kStrictAnnotation && value != "true" && value != "false") {

@@ -1,6 +1,7 @@
 // The binding path of a pod, on which schedulers say which node it goes to.
 #include "absl/strings/str_cat.h"
 #include "api/conditions.h"
+#include "api/egress.h"
 #include "api/errors.h"
 #include "api/json_value.h"
 #include "api/pod_isolation.h"
@@ -72,6 +73,7 @@ absl::Status Planner::Bind(client::Write&& write) {
     (*bound->mutable_metadata()->mutable_annotations())[name] = value;
   }
   api::KeepIsolationAnnotations(pod.metadata(), bound->mutable_metadata());
+  api::KeepEgressAnnotation(pod.metadata(), bound->mutable_metadata());
   for (const auto& [name, value] : binding.metadata().labels()) {
     (*bound->mutable_metadata()->mutable_labels())[name] = value;
   }

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "api/conditions.h"
+#include "api/egress.h"
 #include "api/pod_isolation.h"
 #include "api/pod_resources.h"
 #include "api/quantity.h"
@@ -180,6 +181,7 @@ std::string QosClassOf(const corev1::PodSpec& spec) {
 // What kubelets of other versions do not know, they do not say again.
 void PreparePodStatus(const corev1::Pod& old, corev1::Pod* pod) {
   api::KeepIsolationAnnotations(old.metadata(), pod->mutable_metadata());
+  api::KeepEgressAnnotation(old.metadata(), pod->mutable_metadata());
   const corev1::PodStatus& before = old.status();
   corev1::PodStatus* status = pod->mutable_status();
   // The control plane writes these two, and a node must not remove them.

@@ -192,6 +192,13 @@ Rr MakeRr(absl::string_view owner, uint16_t type, uint32_t ttl_seconds, absl::st
   return {rr, ldns_rr_free};
 }
 
+std::string AddressBytesOf(const Rr& record) {
+  const ldns_rr_type type = ldns_rr_get_type(record.get());
+  const ldns_rdf* data = ldns_rr_rdf(record.get(), 0);
+  if ((type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA) || data == nullptr) return "";
+  return {reinterpret_cast<const char*>(ldns_rdf_data(data)), ldns_rdf_size(data)};
+}
+
 std::optional<Query> ParseQuery(absl::string_view packet, Transport transport) {
   const uint8_t* header = BytesOf(packet);
   if (packet.size() < kHeaderBytes || LDNS_QR_WIRE(header) != 0) return std::nullopt;

@@ -55,6 +55,8 @@ bool IsWithin(absl::string_view name, absl::string_view zone);
 using Rr = std::shared_ptr<const ldns_struct_rr>;
 // `data` is the uncompressed RDATA. Returns null if it does not fit the type.
 Rr MakeRr(absl::string_view owner, uint16_t type, uint32_t ttl_seconds, absl::string_view data);
+// Returns the RDATA of an A or AAAA record, and "" for any other.
+std::string AddressBytesOf(const Rr& record);
 
 struct Question {
   std::string name;  // In lower case.

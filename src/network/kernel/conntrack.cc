@@ -70,4 +70,24 @@ absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address) {
       });
 }
 
+absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address,
+                                  absl::FunctionRef<bool(const Flow&)> stale) {
+  const IpFamily family = address.family();
+  return DeleteFlows(
+      socket, family, [&](const NetlinkAttributes& original, const NetlinkAttributes& answer) {
+        Flow flow;
+        flow.outbound = TupleSource(original, family) == address;
+        if (!flow.outbound && TupleSource(answer, family) != address) return false;
+        const NetlinkAttributes& sent = flow.outbound ? original : answer;
+        const NetlinkAttributes ports = sent.Nested(CTA_TUPLE_PROTO);
+        flow.protocol = ports.BigEndian(CTA_PROTO_NUM);
+        flow.own_port = ports.BigEndian(CTA_PROTO_SRC_PORT);
+        flow.peer = TupleDestination(sent, family);
+        flow.peer_port = ports.BigEndian(CTA_PROTO_DST_PORT);
+        flow.target = TupleSource(answer, family);
+        flow.target_port = answer.Nested(CTA_TUPLE_PROTO).BigEndian(CTA_PROTO_SRC_PORT);
+        return stale(flow);
+      });
+}
+
 }  // namespace skiff::network

@@ -30,4 +30,20 @@ absl::Status DeleteUdpFlows(NetlinkSocket* socket, IpFamily family,
 // Deletes the entries of every protocol that have `address` at one end.
 absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address);
 
+// A connection as the host at one of its ends sees it.
+struct Flow {
+  uint8_t protocol = 0;
+  bool outbound = false;  // That host has opened it.
+  uint16_t own_port = 0;  // The ports are 0 for a protocol without any.
+  Ip peer;
+  uint16_t peer_port = 0;
+  // Where outbound packets go after DNAT; the peer without DNAT.
+  Ip target;
+  uint16_t target_port = 0;
+};
+
+// Deletes the entries that have `address` at one end and for which `stale` holds.
+absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address,
+                                  absl::FunctionRef<bool(const Flow&)> stale);
+
 }  // namespace skiff::network

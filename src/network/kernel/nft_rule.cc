@@ -76,6 +76,8 @@ NftRule& NftRule::LoadField(NftField field, uint32_t target) {
       return LoadMeta(NFT_META_MARK, target);
     case NftField::kInputInterface:
       return LoadMeta(NFT_META_IIFNAME, target);
+    case NftField::kOutputInterface:
+      return LoadMeta(NFT_META_OIFNAME, target);
   }
   return *this;
 }
@@ -188,6 +190,17 @@ NftRule& NftRule::EstablishedConnection() {
   return Compare(BytesOf(kZeroWord), NftMatch::kIsNot);
 }
 
+NftRule& NftRule::IsReply() {
+  const uint8_t reply = 1;  // IP_CT_DIR_REPLY
+  return LoadConntrack(NFT_CT_DIRECTION, /*original=*/false, kFirstRegister)
+      .Compare(BytesOf(reply), NftMatch::kIs);
+}
+
+NftRule& NftRule::Port(NftField field, uint16_t port) {
+  const uint16_t big = htons(port);
+  return LoadField(field, kFirstRegister).Compare(BytesOf(big), NftMatch::kIs);
+}
+
 NftRule& NftRule::PacketMark(uint32_t mark) {
   return LoadField(NftField::kPacketMark, kFirstRegister).Compare(BytesOf(mark), NftMatch::kIs);
 }
@@ -197,7 +210,7 @@ NftRule& NftRule::AppendField(NftField field) {
                        field == NftField::kDestinationAddress ||
                        field == NftField::kOriginalAddress;
   LoadField(field, next_register_);
-  if (field == NftField::kInputInterface) {
+  if (field == NftField::kInputInterface || field == NftField::kOutputInterface) {
     next_register_ += kInterfaceNameSize / 4;
   } else {
     next_register_ += address ? AddressWords() : 1;
@@ -292,6 +305,33 @@ NftRule& NftRule::RememberDestination(const std::string& map, uint32_t timeout_s
     message_.PutString(NFTA_DYNSET_SET_NAME, map).PutBe32(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
     message_.PutBe32(NFTA_DYNSET_SREG_KEY, kFirstRegister).PutBe32(NFTA_DYNSET_SREG_DATA, value);
     message_.PutBe64(NFTA_DYNSET_TIMEOUT, uint64_t{timeout_seconds} * 1000);
+  });
+}
+
+NftRule& NftRule::CountIn(const std::string& set) {
+  return Expression("dynset", [&] {
+    message_.PutString(NFTA_DYNSET_SET_NAME, set).PutBe32(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
+    message_.PutBe32(NFTA_DYNSET_SREG_KEY, kFirstRegister);
+    message_.Nest(NFTA_DYNSET_EXPR, [&] { message_.PutString(NFTA_EXPR_NAME, "counter"); });
+  });
+}
+
+NftRule& NftRule::Dnat(const Ip& address, uint16_t port) {
+  const uint32_t port_register = kFirstRegister + AddressWords();
+  const auto load = [this](uint32_t target, absl::string_view value) {
+    Expression("immediate", [&] {
+      message_.PutBe32(NFTA_IMMEDIATE_DREG, target);
+      message_.Nest(NFTA_IMMEDIATE_DATA, [&] { message_.Put(NFTA_DATA_VALUE, value); });
+    });
+  };
+  const uint16_t big = htons(port);
+  load(kFirstRegister, address.Bytes());
+  load(port_register, BytesOf(big));
+  return Expression("nat", [&] {
+    message_.PutBe32(NFTA_NAT_TYPE, NFT_NAT_DNAT)
+        .PutBe32(NFTA_NAT_FAMILY, NetfilterFamily(family_));
+    message_.PutBe32(NFTA_NAT_REG_ADDR_MIN, kFirstRegister);
+    message_.PutBe32(NFTA_NAT_REG_PROTO_MIN, port_register);
   });
 }
 

@@ -25,6 +25,7 @@ enum class NftField {
   kConnectionMark,      // ct mark
   kPacketMark,          // meta mark
   kInputInterface,      // meta iifname
+  kOutputInterface,     // meta oifname
 };
 
 inline constexpr uint32_t kInterfaceNameSize = 16;  // IFNAMSIZ
@@ -54,6 +55,8 @@ class NftRule {
   NftRule& WasDnatted(NftMatch match = NftMatch::kIs);  // ct status dnat
   NftRule& NewConnection();                             // ct state new
   NftRule& EstablishedConnection();                     // ct state established,related
+  NftRule& IsReply();                                   // ct direction reply
+  NftRule& Port(NftField field, uint16_t port);         // th dport PORT, or the original one
   NftRule& PacketMark(uint32_t mark);                   // meta mark MARK
 
   // Starts a key: the concatenation of these fields. The next lookup uses it.
@@ -69,11 +72,13 @@ class NftRule {
   NftRule& DnatFrom(const std::string& map);            // dnat ip to KEY map @MAP
   // update @MAP { KEY timeout SECONDS : ip daddr . th dport }
   NftRule& RememberDestination(const std::string& map, uint32_t timeout_seconds);
+  NftRule& CountIn(const std::string& set);  // update @SET { KEY counter }
 
   // tcp flags syn tcp option maxseg size set rt mtu. The kernel never raises the value.
   NftRule& ClampTcpMss();
 
   NftRule& Dnat(const Ip& address);
+  NftRule& Dnat(const Ip& address, uint16_t port);
   NftRule& Snat(const Ip& address);
   NftRule& Masquerade();
   NftRule& NoTrack();

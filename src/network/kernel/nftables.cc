@@ -132,6 +132,14 @@ void NftBatch::AddBaseChain(const std::string& name, const std::string& type, Nf
   Append(message);
 }
 
+void NftBatch::FlushChain(const std::string& name) {
+  Append(Begin(NFT_MSG_DELRULE, 0).PutString(NFTA_RULE_CHAIN, name));
+}
+
+void NftBatch::FlushSet(const std::string& name) {
+  Append(Begin(NFT_MSG_DELSETELEM, 0).PutString(NFTA_SET_ELEM_LIST_SET, name));
+}
+
 void NftBatch::AddSet(const NftSet& set) {
   NetlinkMessage message = Begin(NFT_MSG_NEWSET, NLM_F_CREATE);
   message.PutString(NFTA_SET_NAME, set.name).PutBe32(NFTA_SET_ID, ++sets_);
@@ -201,7 +209,10 @@ absl::StatusOr<std::vector<NftElement>> ListNftElements(NetlinkSocket* socket,
   const auto collect = [&](const NetlinkAttributes& found) {
     elements.push_back({.key = NftTuple(found.Nested(NFTA_SET_ELEM_KEY).Get(NFTA_DATA_VALUE)),
                         .value = NftTuple(found.Nested(NFTA_SET_ELEM_DATA).Get(NFTA_DATA_VALUE)),
-                        .timeout_ms = found.BigEndian(NFTA_SET_ELEM_EXPIRATION)});
+                        .timeout_ms = found.BigEndian(NFTA_SET_ELEM_EXPIRATION),
+                        .packets = found.Nested(NFTA_SET_ELEM_EXPR)
+                                       .Nested(NFTA_EXPR_DATA)
+                                       .BigEndian(NFTA_COUNTER_PACKETS)});
   };
   SKIFF_RETURN_IF_ERROR(IgnoreMissing(
       socket->Request(request, absl::StrCat("list nftables set ", set), [&](const auto& reply) {

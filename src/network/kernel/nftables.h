@@ -54,6 +54,7 @@ struct NftElement {
   NftTuple value;     // Empty in a set or a verdict map.
   std::string chain;  // In a verdict map: the chain to jump to.
   uint64_t timeout_ms = 0;
+  uint64_t packets = 0;  // Listed from a set in which NftRule::CountIn counts.
 };
 
 struct NftSet {
@@ -83,6 +84,8 @@ class NftBatch {
   void AddChain(const std::string& name);
   // `type` is "nat" or "filter".
   void AddBaseChain(const std::string& name, const std::string& type, NftHook hook, int priority);
+  void FlushChain(const std::string& name);
+  void FlushSet(const std::string& name);
   void AddSet(const NftSet& set);
   void AddRule(const std::string& chain, const NftRule& rule);
   void AddElement(const std::string& set, NftElement element);

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "api/container_annotations.h"
+#include "api/egress.h"
 #include "api/pod_isolation.h"
 #include "api/validation/addresses.h"
 #include "base/status.h"
@@ -211,6 +212,11 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
     }
     dns.searches = std::move(searches);
     dns.options = {"ndots:5"};
+  }
+  if (api::StartedFiltered(pod.metadata())) {
+    // Each search domain would add a refused lookup to every allowed one.
+    dns.searches.clear();
+    dns.options.clear();
   }
   if (no_network && pod.spec().dns_config().nameservers().empty()) {
     // Resolvers then ask localhost, and musl's waits out its timeout even if the port is closed.

@@ -1,6 +1,7 @@
 #include "node/status/unmet_requests.h"
 
 #include "absl/strings/str_cat.h"
+#include "api/egress.h"
 #include "api/pod_isolation.h"
 #include "node/pods/pids_limit.h"
 #include "node/volumes/pod_disk.h"
@@ -67,6 +68,9 @@ std::vector<UnmetRequest> UnmetRequestsOf(const corev1::Pod& pod,
   if (api::HasNoNetwork(pod.metadata())) {
     out.Require(kUserNamespacesFeature, "the pod cannot be cut off from the network");
   }
+  if (api::HasEgressRules(pod.metadata())) {
+    out.Require(kPodNetworkFeature, "the pod's egress rules cannot be enforced");
+  }
   out.AddLimits(spec.resources(), "the pod");
   if (PidsLimitOf(pod).value_or(0) > 0) out.Add(kPidLimitsFeature, "the PID limit is not enforced");
   for (const auto* list : {&spec.init_containers(), &spec.containers()}) {
@@ -107,6 +111,9 @@ std::vector<UnmetRequest> UnmetIsolationOf(const corev1::Pod& pod,
   if (api::WantsUserNamespace(pod.spec())) {
     // Without root, a container's root is still not the host's.
     add(kPodUserNamespacesFeature, "the pod does not get its own user namespace", !rootless);
+  }
+  if (api::HasEgressRules(pod.metadata()) && !has_image) {
+    add(kPodNetworkFeature, "the pod's egress rules cannot be enforced", /*rejects=*/true);
   }
   if (PodDiskBytes(pod) > 0) {
     add(kDiskLimitsFeature, "a fast writer can overrun the ephemeral-storage limit", true);

@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
+#include "sdk/egress/egress_options.h"
+#include "sdk/images/pip_files.h"
 
 namespace skiff::sdk {
 namespace {
@@ -47,6 +49,8 @@ bool ReadStepMember(const std::string& name, const api::JsonValue& value, ImageS
                     int* kinds) {
   if (name == "secrets") return ReadDefinitionTexts(value, &step->secrets);
   if (name == "indexUrl") return ReadDefinitionText(value, &step->index_url);
+  if (name == "requirements") return ReadDefinitionTexts(value, &step->requirements);
+  if (name == "wheels") return ReadDefinitionTexts(value, &step->wheels);
   const auto* known = std::find_if(std::begin(kStepNames), std::end(kStepNames),
                                    [&](const StepName& each) { return each.json == name; });
   if (known == std::end(kStepNames)) return false;
@@ -66,6 +70,10 @@ absl::StatusOr<ImageStep> ParseImageStep(const api::JsonValue& json) {
   ImageStep step;
   int kinds = 0;
   for (const auto& [name, value] : json.entries()) {
+    if (name == "network") {
+      SKIFF_ASSIGN_OR_RETURN(step.egress, ParseEgress(value));
+      continue;
+    }
     if (ReadStepMember(name, value, &step, &kinds)) continue;
     return absl::InvalidArgumentError(
         absl::StrCat("a step's member \"", name, "\" is unknown or has the wrong type"));
@@ -75,13 +83,31 @@ absl::StatusOr<ImageStep> ParseImageStep(const api::JsonValue& json) {
       "a step must have one of run, aptInstall, pipInstall, copy, env and workdir");
 }
 
-// Returns "" if there is none.
+bool HasPipFiles(const ImageStep& step) {
+  return !step.requirements.empty() || !step.wheels.empty();
+}
+
+// These two return "" if there is none.
+std::string ProblemOfStepOptions(const ImageStep& step, bool runs) {
+  if (HasPipFiles(step) && step.kind != StepKind::kPipInstall) return "it takes no files for pip";
+  for (const auto* paths : {&step.requirements, &step.wheels}) {
+    for (const std::string& path : *paths) {
+      if (path.empty() || absl::StrContains(path, '\0'))
+        return "a path is empty or has a zero byte";
+    }
+  }
+  if (!step.egress) return "";
+  if (!runs) return "only a step that runs a command takes a network";
+  return std::string(RulesOfEgress(*step.egress).status().message());
+}
+
 std::string ProblemOfImageStep(const ImageStep& step) {
   const std::vector<std::string>& words = step.arguments;
   const auto any = [&words](auto test) { return std::any_of(words.begin(), words.end(), test); };
   const auto has_nul = [](const std::string& text) { return absl::StrContains(text, '\0'); };
   if (any(has_nul)) return "an argument has a zero byte";
   const bool runs = !CommandOfImageStep(step).words.empty();
+  if (std::string problem = ProblemOfStepOptions(step, runs); !problem.empty()) return problem;
   if (!step.secrets.empty() && !runs) return "only a step that runs a command takes secrets";
   if (!step.index_url.empty() && step.kind != StepKind::kPipInstall) return "it takes no index URL";
   if (!step.env.empty() && step.kind != StepKind::kEnv) return "it takes no variables";
@@ -90,9 +116,10 @@ std::string ProblemOfImageStep(const ImageStep& step) {
       return words.empty() || words[0].empty() ? "the command is empty" : "";
     case StepKind::kAptInstall:
     case StepKind::kPipInstall:
-      if (words.empty()) return "it names no package";
+      if (words.empty() && !HasPipFiles(step)) return "it names no package";
       return any([](const std::string& word) { return word.empty() || word[0] == '-'; })
-                 ? "a package is empty or begins with a dash; use run to pass options"
+                 ? "a package is empty or begins with a dash; use run to pass options, or give "
+                   "pip_install a file as `requirements`"
                  : "";
     case StepKind::kCopy:
       if (words.size() != 2 || words[0].empty() || words[1].empty()) {
@@ -128,6 +155,10 @@ api::JsonValue EncodeImageStep(const ImageStep& step) {
   }
   if (!step.secrets.empty()) json.Member("secrets") = EncodeDefinitionTexts(step.secrets);
   if (!step.index_url.empty()) json.Member("indexUrl") = api::JsonValue::String(step.index_url);
+  if (!step.requirements.empty())
+    json.Member("requirements") = EncodeDefinitionTexts(step.requirements);
+  if (!step.wheels.empty()) json.Member("wheels") = EncodeDefinitionTexts(step.wheels);
+  if (step.egress) json.Member("network") = EncodeEgress(*step.egress);
   return json;
 }
 
@@ -195,6 +226,9 @@ std::string DescribeImageStep(const ImageStep& step) {
     if (name.kind == step.kind) out = std::string(name.shown);
   }
   for (const std::string& word : step.arguments) absl::StrAppend(&out, " ", word);
+  const auto file_name = [](const std::string& path) { return path.substr(path.rfind('/') + 1); };
+  for (const std::string& path : step.requirements) absl::StrAppend(&out, " -r ", file_name(path));
+  for (const std::string& path : step.wheels) absl::StrAppend(&out, " ", file_name(path));
   for (const auto& [name, value] : step.env) absl::StrAppend(&out, " ", name);
   return out;
 }
@@ -210,6 +244,9 @@ std::string ImageStepIdentity(const ImageStep& step) {
   for (const auto& [name, value] : step.env) add('e', absl::StrCat(name, "=", value));
   for (const std::string& secret : step.secrets) add('s', secret);
   add('i', step.index_url);
+  if (step.egress && step.egress->mode != Egress::Mode::kAll) {
+    add('n', EncodeEgress(*step.egress).ToString());
+  }
   return out;
 }
 
@@ -224,6 +261,13 @@ StepCommand CommandOfImageStep(const ImageStep& step) {
                 {"PIP_DISABLE_PIP_VERSION_CHECK", "1"},
                 {"PIP_ROOT_USER_ACTION", "ignore"}}};
     if (!step.index_url.empty()) command.env["PIP_INDEX_URL"] = step.index_url;
+    if (const std::string host = PlainHttpHostOf(step.index_url); !host.empty()) {
+      command.words.insert(command.words.end(), {"--trusted-host", host});
+    }
+    if (HasPipFiles(step)) {
+      command.words.insert(command.words.end(),
+                           {"-r", absl::StrCat(kPipFilesDir, "/", kPipTopFile)});
+    }
   } else if (step.kind != StepKind::kRun) {
     return command;
   }

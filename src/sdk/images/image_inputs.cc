@@ -12,6 +12,7 @@
 #include "runtime/file_tree.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/tree_packer.h"
+#include "sdk/images/pip_files.h"
 
 namespace skiff::sdk {
 namespace {
@@ -45,19 +46,38 @@ std::string FingerprintOf(const BuildInput& input) {
   return error ? "" : sha.Finish();
 }
 
+std::string FingerprintOfPipFiles(const BuildInput& input) {
+  const auto files = CollectPipFiles(input.requirements, input.wheels);
+  if (!files.ok()) return "";
+  runtime::Sha256 sha;
+  for (const runtime::ListedFile& file : *files) {
+    const std::string part = file.source.empty() ? file.content : FingerprintOf({file.source});
+    if (!file.source.empty() && part.empty()) return "";
+    sha.Update(absl::StrCat(file.name, " ", part.size(), ":", part));
+  }
+  return sha.Finish();
+}
+
 }  // namespace
+
+std::optional<BuildInput> InputOfStep(const ImageStep& step) {
+  if (step.kind == ImageStep::Kind::kCopy) return BuildInput{step.arguments.at(0)};
+  BuildInput input{"a file of pip_install", false, step.requirements, step.wheels};
+  return input.is_for_pip() ? std::optional(std::move(input)) : std::nullopt;
+}
 
 std::vector<BuildInput> InputsOfDefinition(const ImageDefinition& definition) {
   std::vector<BuildInput> out;
   if (!definition.rootfs.empty()) out.push_back({definition.rootfs, true});
   for (const ImageStep& step : definition.steps) {
-    if (step.kind == ImageStep::Kind::kCopy) out.push_back({step.arguments.at(0)});
+    if (const std::optional<BuildInput> input = InputOfStep(step)) out.push_back(*input);
   }
   return out;
 }
 
 absl::StatusOr<std::string> LocalInputs::Digest(const BuildInput& input) {
-  const std::string fingerprint = FingerprintOf(input);
+  const std::string fingerprint =
+      input.is_for_pip() ? FingerprintOfPipFiles(input) : FingerprintOf(input);
   if (!fingerprint.empty()) {
     const MutexLock lock(&mutex_);
     const auto found = known_.find(input);
@@ -75,6 +95,10 @@ absl::StatusOr<std::string> LocalInputs::Digest(const BuildInput& input) {
 
 absl::StatusOr<runtime::ByteSource> LocalInputs::Open(const BuildInput& input) {
   using Source = runtime::PackOptions::Source;
+  if (input.is_for_pip()) {
+    SKIFF_ASSIGN_OR_RETURN(auto files, CollectPipFiles(input.requirements, input.wheels));
+    return runtime::PackFileList(std::move(files));
+  }
   std::error_code error;
   if (!input.is_rootfs || !std::filesystem::is_regular_file(input.path, error)) {
     return runtime::PackTree(input.path,

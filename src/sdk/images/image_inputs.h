@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,10 +18,18 @@ namespace skiff::sdk {
 struct BuildInput {
   std::string path;  // On the caller's machine.
   bool is_rootfs = false;
+  // Of a pip_install step, whose `path` is only a label.
+  std::vector<std::string> requirements = {};
+  std::vector<std::string> wheels = {};
+
+  bool is_for_pip() const { return !requirements.empty() || !wheels.empty(); }
   auto operator<=>(const BuildInput&) const = default;
 };
 
-// Returns the root file system, if there is one, and then the source of each copy step.
+// Returns the source of a copy step, or the local files of a pip_install step.
+std::optional<BuildInput> InputOfStep(const ImageStep& step);
+
+// Returns the root file system, if there is one, and then the input of each step that has one.
 std::vector<BuildInput> InputsOfDefinition(const ImageDefinition& definition);
 
 // An input is a tar: a packed directory or file, or the archive of a root file system as it is.

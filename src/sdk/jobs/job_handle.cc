@@ -1,4 +1,6 @@
 // skiff::Job of include/skiff/jobs.h.
+#include "base/status.h"
+#include "sdk/egress/egress_calls.h"
 #include "sdk/jobs/job_wait.h"
 #include "skiff/jobs.h"
 
@@ -15,6 +17,11 @@ absl::StatusOr<JobResult> Job::Cancel(absl::Duration timeout) const {
 
 absl::StatusOr<std::string> Job::Logs(const std::string& container) const {
   return sdk::ReadLogSoFar(cluster_, ref_, container, 0);
+}
+
+absl::StatusOr<Refusals> Job::ListRefusals() const {
+  SKIFF_ASSIGN_OR_RETURN(sdk::ClusterAccess* const cluster, sdk::ClusterAccess::Of(cluster_));
+  return sdk::ListJobRefusals(cluster, ref_);
 }
 
 }  // namespace skiff

@@ -18,6 +18,7 @@
 #include "base/x509.h"
 #include "client/job_queue.h"
 #include "client/run_protocol.h"
+#include "sdk/egress/egress_options.h"
 #include "sdk/jobs/job_manifest.h"
 
 namespace skiff::sdk {
@@ -59,15 +60,16 @@ absl::Status CheckRunNumbers(const RunOptions& options) {
 }
 
 absl::Status CheckRunTarget(const RunOptions& options, RunTarget target) {
+  const bool isolated = EffectiveEgress(options.network, options.egress).mode != Egress::Mode::kAll;
   if (options.image.empty() && target != RunTarget::kSimulated &&
-      (!options.network || options.user_namespace)) {
+      (isolated || options.user_namespace)) {
     return BadRun("a program of the node has the node's network and users; to isolate it, give an ",
                   "image");
   }
   if (target != RunTarget::kKubernetes) return absl::OkStatus();
   for (const auto& [name, wanted] :
        {std::pair("stdin", options.stdin_data || options.stdin_input),
-        std::pair("outputs", !options.outputs.empty()), std::pair("network", !options.network),
+        std::pair("outputs", !options.outputs.empty()), std::pair("network", isolated),
         std::pair("pids", options.pids > 0), std::pair("strict", options.strict),
         std::pair("queue", !options.queue.empty())}) {
     if (!wanted) continue;
@@ -108,6 +110,7 @@ class RunPlanner {
     if (!options_.workdir.empty()) Main().set_working_dir(options_.workdir);
     SetJobOptions();
     SetLimits();
+    SKIFF_RETURN_IF_ERROR(SetNetwork());
     SKIFF_RETURN_IF_ERROR(SetUser());
     SKIFF_RETURN_IF_ERROR(AddVolumes());
     SKIFF_RETURN_IF_ERROR(AddOutputs());
@@ -161,17 +164,18 @@ class RunPlanner {
     if (options_.pids > 0) AnnotatePod(api::kPidsLimitAnnotation, absl::StrCat(options_.pids));
     if (options_.strict) AnnotatePod(api::kStrictAnnotation, "true");
     if (options_.user_namespace) Pod().set_host_users(false);
-    if (!options_.network) {
-      AnnotatePod(api::kPodNetworkAnnotation, api::kNoNetwork);
-      Pod().set_automount_service_account_token(false);
-      Pod().set_enable_service_links(false);
-    }
     if (options_.run_timeout >= absl::Seconds(INT32_MAX)) return;
     if (target_ == RunTarget::kKubernetes) {
       Pod().set_active_deadline_seconds(WholeSeconds(options_.run_timeout));
     } else {
       AnnotatePod(client::kRunTimeoutAnnotation, absl::FormatDuration(options_.run_timeout));
     }
+  }
+
+  absl::Status SetNetwork() {
+    const absl::Status applied = ApplyEgress(EffectiveEgress(options_.network, options_.egress),
+                                             Template().mutable_metadata(), &Pod());
+    return applied.ok() ? applied : BadRun(applied.message());
   }
 
   absl::Status SetUser() {
