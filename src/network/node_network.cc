@@ -103,6 +103,7 @@ class NodeNetwork::Reconciler {
     follower_.ScheduleRefresh();
   }
 
+  NetlinkSocket& inside() { return inside_; }
   ServiceProxy& proxy() { return proxy_; }
   PolicyEnforcer& policy() { return policy_; }
   Notification& first_sync() { return first_sync_; }
@@ -256,6 +257,8 @@ absl::Status NodeNetwork::AwaitPolicies(const std::string& pod_uid, uint32_t num
   done.WaitForNotification();
   return result;
 }
+
+NetlinkSocket* NodeNetwork::netfilter() { return &reconciler_->inside(); }
 
 void NodeNetwork::AddGate(PodLinks::Gate gate) {
   pods_->SetGate([this, gate = std::move(gate)](const std::string& pod_uid, uint32_t number) {

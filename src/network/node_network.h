@@ -44,6 +44,9 @@ class NodeNetwork {
 
   // Adds a gate that pods pass after that of NetworkPolicy. Call before any Attach.
   void AddGate(PodLinks::Gate gate);
+  // The socket for nftables in the node's namespace; use it on the loop, until Stop. A large change
+  // through any other socket overflows the notifications, and so causes a repair.
+  NetlinkSocket* netfilter();
 
   PodLinks* pods() { return pods_.get(); }
   const NodeNamespace& node() const { return *node_; }

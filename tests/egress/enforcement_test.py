@@ -377,6 +377,25 @@ class Changes(Case):
         self.assert_reaches(NET.host, "pod", pod.ip)
         self.assertEqual(lookup(pod, "kubernetes.default.svc.cluster.local"), "10.96.0.1")
 
+    def test_the_service_proxy_and_the_rules_leave_each_other_alone(self):
+        node = CLUSTER.node_namespace()
+
+        def tables():
+            """A table's first line has its handle, which a rebuild changes."""
+            return [node.sh(f"nft -a list table ip {name}").splitlines()[0]
+                    for name in ("skiff", "skiff-egress")]
+
+        pod, other = self.pod(skiff.Allow("a.example")), self.pod(True)
+        before = tables()
+        request_report(pod, "allow a.example " + " ".join(f"10.0.0.{n}:80" for n in range(255)))
+        self.assertEqual(lookup(pod, "a.example"), SITE)
+        service = CLUSTER.service("udp", {"app": other.marker})["clusterIP"]
+        self.addCleanup(CLIENT.delete, "service", "udp")
+        eventually(lambda: ask(other, service, 80, UDP), "pod")
+        request_report(pod)
+        self.assertIn("sport=1021", node.sh(f"conntrack -L -p udp -s {pod.ip}"))
+        self.assertEqual(tables(), before)
+
     def test_the_node_restores_rules_that_were_deleted(self):
         pod = self.pod(skiff.Allow(SITE))
         CLUSTER.node_namespace().sh("nft delete table ip skiff-egress")
@@ -424,4 +443,4 @@ class Changes(Case):
 
 
 if __name__ == "__main__":
-    internet.main("nft")
+    internet.main("nft", "conntrack")

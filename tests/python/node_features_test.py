@@ -43,7 +43,7 @@ PODS = [pod("nonetwork", NO_NETWORK), pod("strict", {"strict": "true"}),
         pod("sandbox", containers=[{**MAIN, "command": ["skiff:init", "60"]}]),
         pod("runtimeout", {"run-timeout": "1s"}), pod("runfiles", {"run-outputs": '["a"]'}),
         pod("enforcesize", volumes=claim("sized")), pod("keepfiles", {"keep-files": "true"}),
-        pod("keepvolumes", {"keep-volumes": "true"}),
+        pod("keepvolumes", {"keep-volumes": "true"}), pod("egress", {"egress": "public"}),
         pod("readonlyblock", volumes=claim("block", readOnly=True),
             containers=[{**MAIN, "volumeDevices": [{"name": "v", "devicePath": "/dev/v"}]}])]
 ALL = {one["metadata"]["name"] for one in PODS}
@@ -81,7 +81,7 @@ class NodeFeaturesTest(unittest.TestCase):
                 ("skiff://0.1.0", [], ALL),
                 ("skiff://0.1.0", self.current["declaredFeatures"], ALL),
                 ("skiff://0.2.0", ["InPlacePodVerticalScalingInitContainers"],
-                 {"keepvolumes", "readonlyblock"}),
+                 {"keepvolumes", "readonlyblock", "egress"}),
                 ("skiff://0.2.0", ["SkiffStrict"], ALL - {"strict"}),
                 ("", [], ALL - standard),
                 ("containerd://2.0.0", ["SkiffStrict"], ALL - standard - {"strict"})):
@@ -118,14 +118,15 @@ class NodeFeaturesTest(unittest.TestCase):
 
     def test_a_downgrade_deletes_isolated_pods_and_warns_of_others(self):
         self.open()
-        self.cluster.apply([pod("a", NO_NETWORK), pod("b", hostUsers=False), pod("c")])
+        self.cluster.apply([pod("a", NO_NETWORK), pod("b", hostUsers=False), pod("c"),
+                            pod("d", {"network": "filtered"})])
         self.assertEqual(self.pending(), {})
         self.report("skiff://0.1.0", self.current["declaredFeatures"])
         self.cluster.advance(1)
         self.assertEqual([one["metadata"]["name"] for one in self.cluster.list("pods")
                           if "deletionTimestamp" not in one["metadata"]], ["b", "c"])
         events = self.cluster.list("events", fields="reason=NodeFeatureMissing")
-        self.assertEqual({event["involvedObject"]["name"] for event in events}, {"a", "b"})
+        self.assertEqual({event["involvedObject"]["name"] for event in events}, {"a", "b", "d"})
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ import sys
 import tempfile
 import unittest
 
-from support import BUILD, ROOT, hosts, real_cluster
+from support import BUILD, ROOT, hosts, internet, real_cluster
 from support.running import LIBC
 
 USER = 41234
@@ -53,7 +53,8 @@ class Hosts(unittest.TestCase):
         subprocess.run(["chown", "-R", str(USER), group], check=True)
         return group / "login"
 
-    def run_as_user(self, *cases, subordinate=False, tun=False, cgroup=None, prepare=None, **env):
+    def run_as_user(self, *cases, subordinate=False, tun=False, cgroup=None, prepare=None,
+                    resolv_conf=None, **env):
         (self.place / "ids").write_text("tester:300000:65536\n" if subordinate else "")
         script = f"""
             mount --bind {ROOT} source; mount --bind {BUILD} build
@@ -62,6 +63,7 @@ class Hosts(unittest.TestCase):
             mount -t tmpfs -o mode=755 none /dev/net
             mknod -m {666 if tun else 600} /dev/net/tun c 10 200
             {f"echo $$ > {cgroup}/cgroup.procs" if cgroup else ""}
+            {f"mount --bind {resolv_conf} /etc/resolv.conf" if resolv_conf else ""}
             cd source/tests/rootless
             exec "$@"
         """
@@ -115,6 +117,19 @@ class Hosts(unittest.TestCase):
     @unittest.skipUnless(shutil.which("pasta"), "needs passt")
     def test_a_host_with_pasta(self):
         self.run_as_user("PodNetwork", "Kubectl", tun=True, SKIFF_ROOTLESS_NETWORK="pasta")
+
+    @unittest.skipUnless(shutil.which("pasta"), "needs passt")
+    def test_egress_rules(self):
+        self.host = hosts.Namespace.new()
+        net = internet.Internet(self.addCleanup, self.host)
+        for name in "a.example", "b.example":
+            net.site(name, "203.0.113.10")
+        net.add_addresses("192.168.0.7")
+        (net.directory / "page").write_text("page\n")
+        net.serve_files(net.directory)
+        self.addCleanup(hosts.EchoServer(self.host, "host").close)
+        self.run_as_user("EgressRules", tun=True, resolv_conf=net.resolv_conf,
+                         SKIFF_ROOTLESS_NETWORK="pasta")
 
     @unittest.skipUnless(shutil.which("pasta") and shutil.which("slirp4netns"),
                          "needs passt and slirp4netns")

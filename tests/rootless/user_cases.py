@@ -491,6 +491,12 @@ class HostNetwork(Case):
         self.assertNotIn("cluster.local", said)
         self.assertIn("Services and cluster DNS do not work", self.warnings())
 
+    def test_a_pod_with_egress_rules_is_rejected(self):
+        cluster = self.open()
+        cluster.create(annotated(pod("ruled", "true"), egress="public"))
+        cluster.wait("pod", "ruled", "jsonpath={.status.phase}=Failed", timeout=PATIENCE)
+        self.assertIn("egress rules cannot be", cluster.get("pod", "ruled")["status"]["message"])
+
 
 class NoNetwork(Case):
     def test_a_container_and_a_process_have_only_loopback(self):
@@ -523,6 +529,20 @@ class PodNetwork(Case):
             self.cluster.close(stop_pods=False)
             self.open(data_dir=data, nodes=2)
         self.assertEqual(self.output("late", "wget -qO- web"), "web\n")
+
+
+class EgressRules(Case):
+    def test_names_and_public_addresses(self):
+        cluster = self.open()
+        script = "".join(f"wget -qO- {host}/page 2>/dev/null || echo no; "
+                         for host in ("a.example", "b.example", "192.168.0.7"))
+        script += "nc 192.0.2.1 8080 2>/dev/null </dev/null || echo no"
+        for network, expected, refusal in (
+                (skiff.Allow("a.example"), b"page no no no", "b.example"),
+                ("public", b"page page no no", "192.0.2.1:8080")):
+            job = cluster.run(IMAGE, script, network=network)
+            self.assertEqual(job.result(PATIENCE).output.split(), expected.split())
+            self.assertIn(refusal, [each.destination for each in job.refusals()])
 
 
 class Ipv6Only(Case):

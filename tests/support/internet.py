@@ -52,13 +52,14 @@ class _Server(http.server.ThreadingHTTPServer):
 
 class Internet:
     """`names` maps names to their addresses, and `queries` lists the names that were asked for.
-    It replaces the process's resolv.conf. `cleanup` takes a function like TestCase.addCleanup."""
+    `cleanup` takes a function like TestCase.addCleanup. It lies behind this process's namespace and
+    replaces its resolv.conf; or behind a new Namespace `host`, whose user mounts `resolv_conf`."""
 
-    def __init__(self, cleanup):
-        assert _isolated.is_set(), "call internet.isolate() or internet.main() first"
+    def __init__(self, cleanup, host=None):
+        assert host or _isolated.is_set(), "call internet.isolate() or internet.main() first"
         self.cleanup, self.names, self.queries = cleanup, {}, []
         self.directory = support.temporary_directory(cleanup)
-        self.host, self.namespace = hosts.Namespace(), hosts.Namespace.new()
+        self.host, self.namespace = host or hosts.Namespace(), hosts.Namespace.new()
         cleanup(self.host.close)
         cleanup(self.namespace.close)
         self.host.link(f"{HOST}/24", self.namespace, f"{GATEWAY}/24")
@@ -66,10 +67,12 @@ class Internet:
         self.namespace.sh(f"ip address add {GATEWAY6}/64 dev eth0 nodad")
         self.host.sh(f"ip address add {HOST6}/64 dev eth0 nodad; "
                      f"ip route add default via {GATEWAY}; ip route add default via {GATEWAY6}")
-        resolv_conf = self.directory / "resolv.conf"
-        resolv_conf.write_text(f"nameserver {GATEWAY}\n")
-        subprocess.run(["mount", "--bind", resolv_conf, "/etc/resolv.conf"], check=True)
-        cleanup(subprocess.run, ["umount", "/etc/resolv.conf"], check=True)
+        self.resolv_conf = self.directory / "resolv.conf"
+        self.resolv_conf.write_text(f"nameserver {GATEWAY}\n")
+        self.resolv_conf.chmod(0o644)
+        if host is None:
+            subprocess.run(["mount", "--bind", self.resolv_conf, "/etc/resolv.conf"], check=True)
+            cleanup(subprocess.run, ["umount", "/etc/resolv.conf"], check=True)
         self._serve_names()
 
     def add_addresses(self, *addresses):

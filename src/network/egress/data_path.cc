@@ -23,39 +23,46 @@ void ForgetForbiddenNames(FilteredPod* pod) {
   });
 }
 
+std::vector<FilteredPodPtr> WithoutRules(const std::vector<FilteredPodPtr>& pods) {
+  std::vector<FilteredPodPtr> closed;
+  for (const FilteredPodPtr& pod : pods) {
+    closed.push_back(std::make_shared<FilteredPod>());
+    closed.back()->number = pod->number;
+  }
+  return closed;
+}
+
 }  // namespace
 
-absl::Status RemoveEgressTables(const NodeNamespace& node) {
-  SKIFF_ASSIGN_OR_RETURN(NetlinkSocket socket, node.inside().OpenNetlink(NETLINK_NETFILTER));
-  for (const NodeLayout& layout : node.layouts()) {
-    SKIFF_RETURN_IF_ERROR(DeleteNftTableIfPresent(&socket, kEgressTable, layout.family()));
+absl::Status RemoveEgressTables(const EgressContext& context) {
+  for (const NodeLayout& layout : context.node->layouts()) {
+    SKIFF_RETURN_IF_ERROR(
+        DeleteNftTableIfPresent(context.netfilter, kEgressTable, layout.family()));
   }
   return absl::OkStatus();
 }
 
-DataPath::DataPath(const EgressContext& context, FilteredPods* pods, NetlinkSocket netfilter,
-                   dns::Upstreams upstreams, const std::function<void()>& on_change)
+DataPath::DataPath(const EgressContext& context, FilteredPods* pods, dns::Upstreams upstreams,
+                   const std::function<void()>& on_change)
     : node_(*context.node),
       loop_(context.loop),
-      netfilter_(std::move(netfilter)),
+      netfilter_(context.netfilter),
       addresses_(node_, context.client, loop_, on_change),
       forwarder_(std::move(upstreams), loop_, context.logger),
       name_server_(context.cluster_domain, loop_, pods, &forwarder_),
       relay_(loop_, pods, &forwarder_) {
-  for (const NodeLayout& layout : node_.layouts()) tables_.emplace_back(&layout, &netfilter_);
+  for (const NodeLayout& layout : node_.layouts()) tables_.emplace_back(&layout, netfilter_);
 }
 
 absl::StatusOr<std::unique_ptr<DataPath>> DataPath::Open(const EgressContext& context,
                                                          FilteredPods* pods,
                                                          std::function<void()> on_change) {
   const NetworkNamespace& inside = context.node->inside();
-  SKIFF_ASSIGN_OR_RETURN(NetlinkSocket netfilter, inside.OpenNetlink(NETLINK_NETFILTER));
   SKIFF_ASSIGN_OR_RETURN(NetlinkSocket changes, inside.OpenNetlink(NETLINK_NETFILTER));
-  SKIFF_RETURN_IF_ERROR(changes.Subscribe({NFNLGRP_NFTABLES}, netfilter.port()));
+  SKIFF_RETURN_IF_ERROR(changes.Subscribe({NFNLGRP_NFTABLES}, context.netfilter->port()));
   SKIFF_ASSIGN_OR_RETURN(dns::Upstreams upstreams,
                          dns::Upstreams::Make(dns::ClusterDnsOptions().resolv_conf, {}));
-  std::unique_ptr<DataPath> out(
-      new DataPath(context, pods, std::move(netfilter), std::move(upstreams), on_change));
+  std::unique_ptr<DataPath> out(new DataPath(context, pods, std::move(upstreams), on_change));
   for (const NodeLayout& layout : context.node->layouts()) {
     const Ip router = layout.router();
     SKIFF_ASSIGN_OR_RETURN(UniqueFd udp, inside.Bind(SOCK_DGRAM, router, kNameServerPort));
@@ -75,17 +82,21 @@ absl::StatusOr<std::unique_ptr<DataPath>> DataPath::Open(const EgressContext& co
   return out;
 }
 
-absl::Status DataPath::CloseMissingTables(const std::vector<FilteredPodPtr>& pods) {
-  std::vector<FilteredPodPtr> closed;
-  for (const FilteredPodPtr& pod : pods) {
-    closed.push_back(std::make_shared<FilteredPod>());
-    closed.back()->number = pod->number;
-  }
+absl::Status DataPath::CloseUnfiltered(const std::vector<FilteredPodPtr>& pods) {
   absl::Status status;
   for (EgressTable& table : tables_) {
-    if (!closed.empty() && !table.Exists()) status.Update(table.Reset(public_addresses(), closed));
+    if (!table.Filters(pods)) status.Update(table.Reset(public_addresses(), WithoutRules(pods)));
   }
   return status;
+}
+
+// Without root, all rules together may not fit into one transaction. Then the pods are closed for
+// a moment, and one whose rules do not fit stays closed; Enforce reports that.
+absl::Status DataPath::ResetTable(EgressTable* table, const std::vector<FilteredPodPtr>& pods) {
+  if (table->Reset(public_addresses(), pods).ok()) return absl::OkStatus();
+  SKIFF_RETURN_IF_ERROR(table->Reset(public_addresses(), WithoutRules(pods)));
+  for (const FilteredPodPtr& pod : pods) table->SetPod(*pod).IgnoreError();
+  return absl::OkStatus();
 }
 
 // Programs may still use the addresses that an earlier process has given them.
@@ -100,7 +111,7 @@ absl::Status DataPath::Rebuild(const std::vector<FilteredPodPtr>& pods) {
   }
   // A failure in one family must not leave the other open.
   absl::Status status;
-  for (EgressTable& table : tables_) status.Update(table.Reset(public_addresses(), pods));
+  for (EgressTable& table : tables_) status.Update(ResetTable(&table, pods));
   SKIFF_RETURN_IF_ERROR(status);
   name_server_.Start();
   relay_.Start();
@@ -108,7 +119,7 @@ absl::Status DataPath::Rebuild(const std::vector<FilteredPodPtr>& pods) {
 }
 
 absl::Status DataPath::Update(const std::vector<FilteredPodPtr>& pods) {
-  if (!addresses_.synced()) return CloseMissingTables(pods);
+  if (!addresses_.synced()) return absl::OkStatus();
   const std::set<Ip>& addresses = public_addresses().cluster_addresses;
   if (ready_ && addresses == programmed_addresses_) return absl::OkStatus();
   if (!std::exchange(ready_, false)) {
@@ -132,7 +143,7 @@ absl::Status DataPath::Enforce(FilteredPod* pod) {
     status.Update(is_open ? table.ClearPod(pod->number) : table.SetPod(*pod));
   }
   if (!status.ok() || !pod->connected) return status;
-  return ResetForbiddenFlows(node_, &netfilter_, *pod, public_addresses());
+  return ResetForbiddenFlows(node_, netfilter_, *pod, public_addresses());
 }
 
 absl::Status DataPath::Release(FilteredPod* pod) {

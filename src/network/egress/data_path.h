@@ -20,6 +20,7 @@ namespace skiff::network::egress {
 // The pointers outlive whatever gets them.
 struct EgressContext {
   const NodeNamespace* node;
+  NetlinkSocket* netfilter;  // NodeNetwork's.
   client::Client* client;
   UvExecutor* loop;
   Logger logger;
@@ -27,7 +28,7 @@ struct EgressContext {
 };
 
 // Deletes the tables that an earlier process has left.
-absl::Status RemoveEgressTables(const NodeNamespace& node);
+absl::Status RemoveEgressTables(const EgressContext& context);
 
 class DataPath {
  public:
@@ -36,9 +37,11 @@ class DataPath {
                                                         FilteredPods* pods,
                                                         std::function<void()> on_change);
 
+  // Replaces a table of an earlier process that is missing, or lacks one of these pods, with one
+  // that allows them nothing.
+  absl::Status CloseUnfiltered(const std::vector<FilteredPodPtr>& pods);
   // Brings the tables up to date for `pods`, which are all that have an address and are filtered.
-  // Until the cluster's addresses are known, it only replaces a missing table with one that allows
-  // these pods nothing.
+  // It does nothing until the cluster's addresses are known.
   absl::Status Update(const std::vector<FilteredPodPtr>& pods);
   // Whether Update has programmed the tables. Enforce and AddNamed need that.
   bool ready() const { return ready_; }
@@ -55,14 +58,14 @@ class DataPath {
   const PublicAddresses& public_addresses() const { return addresses_.addresses(); }
 
  private:
-  DataPath(const EgressContext& context, FilteredPods* pods, NetlinkSocket netfilter,
-           dns::Upstreams upstreams, const std::function<void()>& on_change);
-  absl::Status CloseMissingTables(const std::vector<FilteredPodPtr>& pods);
+  DataPath(const EgressContext& context, FilteredPods* pods, dns::Upstreams upstreams,
+           const std::function<void()>& on_change);
+  absl::Status ResetTable(EgressTable* table, const std::vector<FilteredPodPtr>& pods);
   absl::Status Rebuild(const std::vector<FilteredPodPtr>& pods);
 
   const NodeNamespace& node_;
   UvExecutor* const loop_;
-  NetlinkSocket netfilter_;
+  NetlinkSocket* const netfilter_;
   std::vector<EgressTable> tables_;  // One for each IP family.
   std::unique_ptr<NetlinkMonitor> foreign_changes_;
   AddressInformer addresses_;

@@ -37,7 +37,8 @@ absl::StatusOr<std::unique_ptr<EgressNetwork>> EgressNetwork::Open(NodeNetwork* 
   absl::StatusOr<bool> restored = absl::UnavailableError("the network's event loop has stopped");
   RunOnLoop(loop, [&] {
     out->enforcer_ = std::make_unique<Enforcer>(
-        EgressContext{&network->node(), client, loop, std::move(logger), std::move(cluster_domain)},
+        EgressContext{&network->node(), network->netfilter(), client, loop, std::move(logger),
+                      std::move(cluster_domain)},
         network->pods());
     restored = out->enforcer_->Restore();
   });

@@ -28,7 +28,7 @@ class EgressNetwork final : public PodNetwork {
                                                              std::string cluster_domain,
                                                              client::Client* client,
                                                              UvExecutor* loop, Logger logger);
-  // The rules stay in the kernel.
+  // Destroy it before `network` stops. The rules stay in the kernel.
   ~EgressNetwork() override;
 
   absl::StatusOr<PodAddress> Attach(const std::string& pod_uid, int64_t head_pid) override {

@@ -5,6 +5,7 @@
 #include <array>
 #include <string>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 
@@ -206,9 +207,13 @@ void EgressTable::AddPod(const FilteredPod& pod, NftBatch* batch) const {
   batch->AddElement(kInboundMap, {.key = LinkKey(number), .chain = kRepliesChain});
 }
 
-bool EgressTable::Exists() const {
-  const NftChainName chain{node_->is_v6() ? "ip6" : "ip", kEgressTable, "forward_from"};
-  return NftChainMentions(socket_, chain, kOutboundMap).value_or(false);
+bool EgressTable::Filters(const std::vector<FilteredPodPtr>& pods) const {
+  const auto links = ListNftElements(socket_, kEgressTable, kOutboundMap, node_->family());
+  return links.ok() && absl::c_all_of(pods, [&links](const FilteredPodPtr& pod) {
+           return absl::c_any_of(*links, [key = LinkKey(pod->number)](const NftElement& link) {
+             return link.key.bytes() == key.bytes();
+           });
+         });
 }
 
 absl::Status EgressTable::Reset(const PublicAddresses& addresses,

@@ -23,8 +23,8 @@ class EgressTable {
   // Both outlive it. `socket` is of the family NETLINK_NETFILTER.
   EgressTable(const NodeLayout* node, NetlinkSocket* socket) : node_(node), socket_(socket) {}
 
-  // Whether the kernel has it, from this process or an earlier one.
-  bool Exists() const;
+  // Whether the kernel has a table, from this process or an earlier one, that filters these pods.
+  bool Filters(const std::vector<FilteredPodPtr>& pods) const;
   // Replaces it with one for these pods' `rules`. The methods that change it need this first.
   absl::Status Reset(const PublicAddresses& addresses, const std::vector<FilteredPodPtr>& pods);
   absl::Status SetClusterAddresses(const std::set<Ip>& addresses);

@@ -48,9 +48,10 @@ absl::StatusOr<bool> Enforcer::Restore() {
   }
   if (!pods_.empty()) {
     SKIFF_RETURN_IF_ERROR(UpdatePath());
+    SKIFF_RETURN_IF_ERROR(path_->CloseUnfiltered(PodsToFilter()));
     return true;
   }
-  SKIFF_RETURN_IF_ERROR(RemoveEgressTables(*context_.node));
+  SKIFF_RETURN_IF_ERROR(RemoveEgressTables(context_));
   records_.RemoveIfEmpty();
   return false;
 }
@@ -172,11 +173,15 @@ absl::Status Enforcer::UpdatePath() {
     SKIFF_RETURN_IF_ERROR(records_.Create());
     SKIFF_ASSIGN_OR_RETURN(path_, DataPath::Open(context_, this, [this] { SyncAll(); }));
   }
+  return path_->Update(PodsToFilter());
+}
+
+std::vector<FilteredPodPtr> Enforcer::PodsToFilter() const {
   std::vector<FilteredPodPtr> filtered;
   for (const auto& [number, pod] : by_number_) {
     if (!IsOpen(pod->rules)) filtered.push_back(pod);
   }
-  return path_->Update(filtered);
+  return filtered;
 }
 
 // The record changes first when it closes a pod, and last when it opens one.

@@ -54,6 +54,7 @@ class Enforcer final : private FilteredPods {
 
   void SetNumber(const FilteredPodPtr& pod, uint32_t number);
   absl::Status UpdatePath();
+  std::vector<FilteredPodPtr> PodsToFilter() const;
   absl::Status Enforce(FilteredPod* pod);
   void Sync(const FilteredPodPtr& pod);
   void SyncAll();

@@ -15,14 +15,11 @@
 #include "api/egress.h"
 #include "api/object.h"
 #include "base/executor.h"
+#include "network/egress/ports.h"
 #include "network/egress/public_addresses.h"
 #include "network/egress/refusal_log.h"
 
 namespace skiff::network::egress {
-
-// The name server and the relay listen on these ports of the router address.
-inline constexpr uint16_t kNameServerPort = 1021;
-inline constexpr uint16_t kRelayPort = 1022;
 
 struct FilteredPod {
   std::string uid;

@@ -6,6 +6,7 @@
 
 #include "base/fnv1a.h"
 #include "base/status.h"
+#include "network/egress/ports.h"
 #include "network/kernel/conntrack.h"
 
 namespace skiff::network {
@@ -255,6 +256,9 @@ absl::Status ProxyTables::DeleteStaleAffinity() {
 
 absl::Status ProxyTables::DeleteStaleFlows() {
   return DeleteUdpFlows(inside_, layout_->family(), [&](const UdpFlow& flow) {
+    if (flow.target_address == layout_->router() && flow.target_port == egress::kNameServerPort) {
+      return false;
+    }
     const auto found = programmed_.find({flow.address, IPPROTO_UDP, flow.port});
     if (found == programmed_.end()) return flow.translated() && flow.port != kVxlanPort;
     return !found->second.Has({flow.target_address, flow.target_port});
