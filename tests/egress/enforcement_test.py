@@ -49,7 +49,7 @@ class Pages(internet.QuietFiles):
 
 
 def setUpModule():
-    global NET, SEEN, TRUST, CLUSTER, CLIENT
+    global NET, SEEN, TRUST, CLUSTER
     cleanup = unittest.addModuleCleanup
     NET, SEEN = internet.Internet(cleanup), []
     names = ["a.example", "b.example", "x.files.example"]

@@ -1,16 +1,18 @@
 """`network=` of Jobs and build steps, and the files of pip_install, with real programs."""
 
 import asyncio
+import contextlib
 import hashlib
 import unittest
 import warnings
 
 import skiff
 import skiff.aio
-from images import rootfs
 from skiff import Allow, Image
-from support import PATIENCE, internet, temporary_directory
+from support import PATIENCE, eventually, internet, temporary_directory
 from support.internet import write_wheel
+
+from images import rootfs
 
 SITE, PRIVATE = "203.0.113.10", "10.9.8.7"
 INDEX = "http://packages.example/simple"
@@ -58,6 +60,18 @@ class Jobs(unittest.TestCase):
         listed = {(each.kind, each.destination): each.count for each in job.refusals()}
         self.assertEqual(set(listed), {("dns", "other.example"), ("tcp", f"{PRIVATE}:80")})
         self.assertEqual(listed["tcp", f"{PRIVATE}:80"], 2)
+
+    def test_commands_and_ports_work_under_rules_that_allow_nothing(self):
+        closed = {"metadata": {"annotations": {"skiff.dev/egress": "none"}}}
+        with CLUSTER.sandbox(IMAGE, network=True, pod_patch=closed) as box:
+            self.assertEqual(box.exec(fetch(SITE)).stdout, b"no\n")
+            with box.start("echo inside | nc -l -p 8080"):
+                def connect():
+                    with contextlib.suppress(ConnectionRefusedError):
+                        return box.connect(8080)
+
+                with eventually(connect) as client:
+                    self.assertEqual(client.recv(100), b"inside\n")
 
     def test_asyncio_and_simulated_clusters(self):
         async def main():

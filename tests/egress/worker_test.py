@@ -4,10 +4,11 @@ import signal
 import unittest
 
 import skiff
-from images import rootfs
 from support import PATIENCE, eventually, internet, lan, machines, temporary_directory
 from support.hosts import server_of
 from support.real_cluster import Pod, pid_with
+
+from images import rootfs
 
 SITE, PRIVATE = "203.0.113.10", "10.9.8.7"
 
