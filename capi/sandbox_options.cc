@@ -6,6 +6,7 @@
 #include "api/json_value.h"
 #include "base/status.h"
 #include "capi/internal.h"
+#include "sdk/egress/egress_options.h"
 
 namespace skiff::capi {
 namespace {
@@ -44,6 +45,14 @@ bool ReadOptionValue(const api::JsonValue& value, std::map<std::string, std::str
     (*out)[name] = text.text();
   }
   return value.is_object();
+}
+
+bool ReadOptionValue(const api::JsonValue& value, std::vector<std::string>* out) {
+  for (const api::JsonValue& item : value.items()) {
+    if (!item.is_string()) return false;
+    out->push_back(item.text());
+  }
+  return value.is_array();
 }
 
 bool ReadOptionValue(const api::JsonValue& value, std::map<std::string, Upload>* out) {
@@ -86,6 +95,7 @@ absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char*
   SKIFF_RETURN_IF_ERROR(Check({Text("image", image)}));
   SandboxOptions out;
   out.image = image;
+  std::optional<api::JsonValue> network;
   const auto read = [&](const std::string& key, const api::JsonValue& value) {
     if (key == "namespace") return has_namespace && ReadOptionValue(value, &out.name_space);
     if (key == "name") return ReadOptionValue(value, &out.name);
@@ -97,7 +107,12 @@ absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char*
     if (key == "memory") return ReadOptionValue(value, &out.memory);
     if (key == "disk") return ReadOptionValue(value, &out.disk);
     if (key == "pids") return ReadOptionValue(value, &out.pids);
-    if (key == "network") return ReadOptionValue(value, &out.network);
+    if (key == "network") return !network.emplace(value).is_null();
+    if (key == "volumes") return ReadOptionValue(value, &out.volumes);
+    if (key == "secrets") return ReadOptionValue(value, &out.secrets);
+    if (key == "pullSecrets") return ReadOptionValue(value, &out.pull_secrets);
+    if (key == "gpus") return ReadOptionValue(value, &out.gpus);
+    if (key == "gpuResource") return ReadOptionValue(value, &out.gpu_resource);
     if (key == "userNamespace") return ReadOptionValue(value, &out.user_namespace);
     if (key == "strict") return ReadOptionValue(value, &out.strict);
     if (key == "lifetimeMs") return ReadOptionValue(value, &out.lifetime);
@@ -106,6 +121,38 @@ absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char*
     if (key != "podPatch") return false;
     out.pod_patch = value.ToString();
     return value.is_object();
+  };
+  SKIFF_RETURN_IF_ERROR(ForEachOption(json, read));
+  if (network) {
+    SKIFF_ASSIGN_OR_RETURN(out.egress, sdk::ParseEgress(*network));
+  }
+  return out;
+}
+
+absl::StatusOr<SessionOptions> ReadSessionOptions(const char* language, const char* json) {
+  SKIFF_RETURN_IF_ERROR(Check({Text("language", language)}));
+  SessionOptions out;
+  if (std::strcmp(language, "shell") == 0) {
+    out.language = SessionOptions::Language::kShell;
+  } else if (std::strcmp(language, "python") != 0) {
+    return absl::InvalidArgumentError(R"(the argument `language` must be "python" or "shell")");
+  }
+  const auto read = [&out](const std::string& key, const api::JsonValue& value) {
+    if (key == "name") return ReadOptionValue(value, &out.name);
+    if (key == "program") return ReadOptionValue(value, &out.program);
+    if (key == "env") return ReadOptionValue(value, &out.env);
+    if (key == "workingDir") return ReadOptionValue(value, &out.working_dir);
+    return key == "user" && ReadOptionValue(value, &out.user);
+  };
+  SKIFF_RETURN_IF_ERROR(ForEachOption(json, read));
+  return out;
+}
+
+absl::StatusOr<CellOptions> ReadCellOptions(const char* json) {
+  CellOptions out;
+  const auto read = [&out](const std::string& key, const api::JsonValue& value) {
+    if (key == "timeoutMs") return ReadOptionValue(value, &out.timeout);
+    return key == "maxOutputBytes" && ReadOptionValue(value, &out.max_output_bytes);
   };
   SKIFF_RETURN_IF_ERROR(ForEachOption(json, read));
   return out;

@@ -17,6 +17,8 @@ namespace skiff::capi {
 absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char* json,
                                                   bool has_namespace = false);
 absl::StatusOr<CommandOptions> ReadCommandOptions(const char* const* command, const char* json);
+absl::StatusOr<SessionOptions> ReadSessionOptions(const char* language, const char* json);
+absl::StatusOr<CellOptions> ReadCellOptions(const char* json);
 absl::StatusOr<FileOptions> ReadFileOptions(const char* json);
 
 }  // namespace skiff::capi

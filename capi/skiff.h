@@ -966,17 +966,18 @@ typedef struct skiff_command skiff_command;
 
 /* Creates a sandbox and waits until it runs; a failure deletes its pod. Options: name, env, labels,
  * workingDir, user, cpu, memory, disk, pids, network, userNamespace, strict, lifetimeMs,
- * startTimeoutMs, podPatch, and files, an object that maps paths to the JSON of
- * skiff_upload_create. `*sandbox` is the caller's, until skiff_sandbox_free. INVALID: an option or
- * the image's name. NOT_FOUND: the image or the namespace. ALREADY_EXISTS: a pod has the name.
- * FORBIDDEN: admission rejects the pod. CONFLICT: the node refused it. TIMEOUT: the message says
- * what it waits for. Blocks for at most startTimeoutMs (5 minutes) once the pod is stored. */
+ * startTimeoutMs, podPatch, volumes, secrets, pullSecrets, gpus, gpuResource, and files, an object
+ * that maps paths to the JSON of skiff_upload_create. network is as in skiff_sandbox_set_network.
+ * `*sandbox` is the caller's, until skiff_sandbox_free. INVALID: an option or the image's name.
+ * NOT_FOUND: the image or the namespace. ALREADY_EXISTS: a pod has the name. FORBIDDEN: admission
+ * rejects the pod. CONFLICT: the node refused it. TIMEOUT: the message says what it waits for.
+ * Blocks for at most startTimeoutMs (5 minutes) once the pod is stored. */
 SKIFF_API skiff_code skiff_sandbox_create(skiff_cluster* cluster, const char* name_space,
                                           const char* image, const char* options,
                                           skiff_sandbox** sandbox, skiff_error** error);
 
-/* Opens a handle to an existing sandbox, and waits for one that is starting. `*sandbox` is the
- * caller's, until skiff_sandbox_free. NOT_FOUND: no such pod, or its image cannot be pulled.
+/* Opens a handle to a running or stopped sandbox, and waits for one that is starting. `*sandbox` is
+ * the caller's, until skiff_sandbox_free. NOT_FOUND: no such pod, or its image cannot be pulled.
  * INVALID: the pod is not a sandbox. CONFLICT: it has ended. TIMEOUT: it is still starting. Blocks
  * for at most `timeout_ms`. */
 SKIFF_API skiff_code skiff_sandbox_find(skiff_cluster* cluster, const char* name_space,
@@ -1172,9 +1173,9 @@ SKIFF_API skiff_code skiff_sandbox_manifest(const char* image, const char* optio
                                             char** json, skiff_error** error);
 
 /* Returns the state of a sandbox, from the JSON of its pod. OK: it runs. UNAVAILABLE: it is
- * starting, and the message says what it waits for. CONFLICT: it has ended. NOT_FOUND: its image
- * cannot be pulled. INVALID: the pod is not a sandbox, or cannot start as it is. Needs no cluster,
- * and does not block. */
+ * starting, and the message says what it waits for. CONFLICT: it has ended or is stopped.
+ * NOT_FOUND: its image cannot be pulled. INVALID: the pod is not a sandbox, or cannot start as it
+ * is. Needs no cluster, and does not block. */
 SKIFF_API skiff_code skiff_sandbox_check(const char* pod, skiff_error** error);
 
 /* These callbacks run on the thread that calls a skiff_sandbox or skiff_command function, and may
@@ -1195,6 +1196,124 @@ typedef struct skiff_sandbox_link {
  * `link` lacks its size or a callback. Calls no callback, and does not block. */
 SKIFF_API skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbox_link* link,
                                              skiff_sandbox** sandbox, skiff_error** error);
+
+/* Lists the sandboxes that match a label selector, which may be NULL. `*json` gets
+ * [{"name","namespace","state","detail","image","labels","createdMs"}] and is the caller's; "state"
+ * is "starting", "running", "stopped" or "ended". INVALID: the selector. Blocks for one list. */
+SKIFF_API skiff_code skiff_sandbox_list(skiff_cluster* cluster, const char* name_space,
+                                        const char* labels, char** json, skiff_error** error);
+
+/* Makes the sandbox end `lifetime_ms` from now; a negative time removes the limit. INVALID: it is
+ * 0. CONFLICT: the pod's activeDeadlineSeconds is earlier. Blocks until the sandbox responds. */
+SKIFF_API skiff_code skiff_sandbox_set_lifetime(skiff_sandbox* sandbox, int64_t lifetime_ms,
+                                                skiff_error** error);
+
+/* Kills every process, stores the files in the cluster and gives up the node. Until it is resumed,
+ * other calls return CONFLICT with the reason "SandboxStopped". EXHAUSTED: the files cannot be
+ * stored, and the sandbox goes on running with them. Blocks until they are stored. */
+SKIFF_API skiff_code skiff_sandbox_stop(skiff_sandbox* sandbox, skiff_error** error);
+
+/* Starts a stopped sandbox with its files and a new lifetime; SKIFF_OK also if it runs. TIMEOUT: it
+ * is still starting. CONFLICT: it has ended, or cannot start and stays stopped. Blocks for at most
+ * `timeout_ms` once the start has been asked for. */
+SKIFF_API skiff_code skiff_sandbox_resume(skiff_sandbox* sandbox, int64_t timeout_ms,
+                                          skiff_error** error);
+
+/* `*json` gets {"cpuMicros","memoryBytes","diskBytes"} and is the caller's. The first two are null
+ * if the host does not count them. Blocks until the sandbox responds. */
+SKIFF_API skiff_code skiff_sandbox_usage(skiff_sandbox* sandbox, char** json, skiff_error** error);
+
+/* Replaces the network rules (docs/egress.md) by the JSON true, false, "public" or
+ * {"allow":[DESTINATION…]}, and ends the connections that they forbid. INVALID: a destination.
+ * CONFLICT: the sandbox was created without a network. Blocks until the node enforces them. */
+SKIFF_API skiff_code skiff_sandbox_set_network(skiff_sandbox* sandbox, const char* network,
+                                               skiff_error** error);
+
+/* `*json` gets what the rules have refused, as {"entries":[{"kind","destination","count",
+ * "lastTimeMs"}],"unlisted"}, and is the caller's. Blocks until the node responds. */
+SKIFF_API skiff_code skiff_sandbox_refusals(skiff_sandbox* sandbox, char** json,
+                                            skiff_error** error);
+
+/* Blocks until skiff_sandbox_connect succeeds, and closes that connection. TIMEOUT. */
+SKIFF_API skiff_code skiff_sandbox_wait_for_port(skiff_sandbox* sandbox, uint16_t port,
+                                                 int64_t timeout_ms, skiff_error** error);
+
+typedef struct skiff_forward skiff_forward;
+
+/* Listens on 127.0.0.1 at `*local_port`, or if that is 0 at a free port, which it gets. Connections
+ * are relayed to `port` of the sandbox. `*forward` is the caller's, until skiff_forward_free.
+ * ALREADY_EXISTS: the local port is in use. Blocks until the sandbox responds. */
+SKIFF_API skiff_code skiff_sandbox_forward(skiff_sandbox* sandbox, uint16_t port,
+                                           uint16_t* local_port, skiff_forward** forward,
+                                           skiff_error** error);
+
+/* Returns why the latest connection was reset instead of relayed, or SKIFF_OK. Does not block. */
+SKIFF_API skiff_code skiff_forward_last_error(const skiff_forward* forward, skiff_error** error);
+
+/* Closes the listener and its connections, frees *forward and sets it to NULL; NULL and *NULL are
+ * ignored. Blocks until connections that are being opened have succeeded or failed. */
+SKIFF_API void skiff_forward_free(skiff_forward** forward);
+
+typedef struct skiff_session skiff_session; /* An interpreter that keeps state between cells. */
+typedef struct skiff_cell skiff_cell;       /* For one thread at a time. */
+
+/* Opens the session of a language, "python" or "shell", and starts its interpreter unless that
+ * runs; `is_new` (may be NULL) tells which. Options: name, program, env, workingDir, user.
+ * `*session` is the caller's, until skiff_session_free. Errors as skiff_sandbox_start. Blocks until
+ * the interpreter runs. */
+SKIFF_API skiff_code skiff_sandbox_open_session(skiff_sandbox* sandbox, const char* language,
+                                                const char* options, skiff_session** session,
+                                                int* is_new, skiff_error** error);
+
+/* Starts a cell, whose code is sent during skiff_cell_next. Options: timeoutMs, maxOutputBytes.
+ * `*cell` is the caller's, until skiff_cell_free. CONFLICT with the reason "SessionLost", here or
+ * from skiff_cell_next: the interpreter has ended and the code has not run; the next cell starts a
+ * new one. Blocks only if it must connect to the sandbox. */
+SKIFF_API skiff_code skiff_session_start(skiff_session* session, const char* code, size_t size,
+                                         const char* options, skiff_cell** cell,
+                                         skiff_error** error);
+
+/* Sends SIGINT to the cell that runs, whoever started it. Blocks until the sandbox responds. */
+SKIFF_API skiff_code skiff_session_interrupt(skiff_session* session, skiff_error** error);
+
+/* Kills the interpreter and its descendants, and waits. A later cell starts a new one. */
+SKIFF_API skiff_code skiff_session_close(skiff_session* session, skiff_error** error);
+
+/* Frees *session and sets it to NULL; NULL and *NULL are ignored. The interpreter keeps running,
+ * and cells stay valid. Does not block. */
+SKIFF_API void skiff_session_free(skiff_session** session);
+
+typedef enum skiff_cell_event_type {
+  SKIFF_CELL_STDOUT = 0,
+  SKIFF_CELL_STDERR = 1,
+  SKIFF_CELL_PENDING = 2, /* Call again when `fd` is readable, or after `due_in_ms` unless -1. */
+  /* `data` is {"value","error":{"name","message","traceback"},"figures":COUNT,"exitCode",
+   * "timedOut","stateLost","truncated"}; the first two may be null. */
+  SKIFF_CELL_END = 3
+} skiff_cell_event_type;
+
+/* `data`, which a zero byte follows, and `fd` belong to the cell until the next skiff_cell_next. */
+typedef struct skiff_cell_event {
+  skiff_cell_event_type type;
+  const char* data;
+  size_t size;
+  int fd;
+  int64_t due_in_ms;
+} skiff_cell_event;
+
+/* Takes the next event; after the last, the end again. An error is final. EXHAUSTED: another
+ * caller's cell ran until the cell's timeout. Blocks for at most `timeout_ms`, or longer to replace
+ * a connection or to find out why it broke. */
+SKIFF_API skiff_code skiff_cell_next(skiff_cell* cell, int64_t timeout_ms, skiff_cell_event* event,
+                                     skiff_error** error);
+
+/* Returns what was kept of stdout (`index` 0) or stderr (1), or a PNG file (from 2), and sets
+ * `*size`; NULL if there is none. It is valid until the next skiff_cell_next. Does not block. */
+SKIFF_API const char* skiff_cell_output(const skiff_cell* cell, size_t index, size_t* size);
+
+/* Frees *cell and sets it to NULL; NULL and *NULL are ignored. Code that still runs gets SIGINT.
+ * Does not wait for it. */
+SKIFF_API void skiff_cell_free(skiff_cell** cell);
 
 /* ---- files of any size ------------------------------------------------------------------------
  * See docs/files.md. These callbacks run one at a time, possibly on another thread, while the call

@@ -581,8 +581,8 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   virtual absl::StatusOr<std::unique_ptr<Sandbox>> CreateSandbox(const SandboxOptions&) {
     return absl::UnimplementedError("this cluster has no sandboxes");
   }
-  // Returns a new handle to a sandbox, and waits for one that is starting. kNotFound. kAborted: it
-  // has ended, and why.
+  // Returns a new handle to a running or stopped sandbox, and waits for one that is starting.
+  // kNotFound. kAborted: it has ended, and why.
   virtual absl::StatusOr<std::unique_ptr<Sandbox>> FindSandbox(
       const std::string& /*name*/, const std::string& /*name_space*/ = "default",
       absl::Duration /*timeout*/ = absl::Minutes(5)) {
@@ -656,6 +656,12 @@ class SKIFF_EXPORT Cluster : public ObjectClient {
   virtual absl::Status DeleteUpload(const std::string& /*name*/,
                                     const std::string& /*name_space*/ = "default") {
     return absl::UnimplementedError("this cluster takes no uploads");
+  }
+
+  // Returns the sandboxes that match a label selector, in every state, sorted by name.
+  virtual absl::StatusOr<std::vector<SandboxInfo>> ListSandboxes(
+      const std::string& /*label_selector*/ = "", const std::string& /*name_space*/ = "default") {
+    return absl::UnimplementedError("this cluster has no sandboxes");
   }
 };
 

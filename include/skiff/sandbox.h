@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "skiff/egress.h"
 #include "skiff/files.h"
 #include "skiff/types.h"
 
@@ -50,6 +51,32 @@ struct SandboxOptions {
   std::string pod_patch = {};  // A strategic merge patch for the pod, in JSON.
   // By path, the uploads that the sandbox begins with. It may change its own copy.
   std::map<std::string, Upload> files = {};
+  // These five are as in RunOptions, except that a path of the node must exist.
+  std::map<std::string, std::string> volumes = {};
+  std::vector<std::string> secrets = {};
+  std::vector<std::string> pull_secrets = {};
+  int gpus = 0;
+  std::string gpu_resource = "nvidia.com/gpu";
+  std::optional<Egress> egress = std::nullopt;  // If set, it replaces `network`.
+};
+
+// One entry of Cluster::ListSandboxes.
+struct SandboxInfo {
+  enum class State { kStarting, kRunning, kStopped, kEnded };
+  std::string name;
+  std::string name_space;
+  State state = State::kStarting;
+  std::string detail;  // What a starting sandbox waits for, or why one has ended.
+  std::string image;
+  std::map<std::string, std::string> labels;
+  absl::Time created;
+};
+
+// The first two are absent where the host gives the sandbox no cgroup that counts them.
+struct SandboxUsage {
+  std::optional<absl::Duration> cpu;    // Since the sandbox started or was resumed.
+  std::optional<int64_t> memory_bytes;  // The working set.
+  int64_t disk_bytes = 0;               // What counts against SandboxOptions::disk.
 };
 
 struct TerminalSize {
@@ -140,12 +167,112 @@ struct FileInfo {
   std::string link_target;
 };
 
-// A handle to one pod; destroying it leaves the sandbox running. Once that pod has ended, every
-// call but Terminate is kAborted and says why. No call is ever retried.
+struct SessionOptions {
+  enum class Language { kPython, kShell };
+  Language language = Language::kPython;
+  // Identifies the session among those of its language: up to 40 of a-z, A-Z, 0-9, "-", "_", ".".
+  std::string name = "default";
+  // The rest applies when an interpreter is started. The last three are as in CommandOptions.
+  std::string program = {};  // Empty: "python3" or "sh".
+  std::map<std::string, std::string> env = {};
+  std::string working_dir = {};
+  std::string user = {};
+};
+
+struct CellOptions {
+  // After this long the code gets SIGINT, once a second. If it has not ended after five of those,
+  // the interpreter is killed. The time includes the wait for the cells of other callers.
+  absl::Duration timeout = absl::InfiniteDuration();
+  // What the result keeps of each stream, and of the value, the error and the figures together.
+  size_t max_output_bytes = size_t{64} << 20;
+};
+
+struct CellError {
+  std::string name;  // Of the exception's class, or "SessionLost".
+  std::string message;
+  std::string traceback;
+};
+
+struct CellResult {
+  std::string out;
+  std::string err;
+  bool truncated = false;            // Something beyond max_output_bytes was dropped.
+  std::optional<std::string> value;  // The repr of the last expression, unless that is None.
+  std::optional<CellError> error;
+  std::vector<std::string> figures;  // From matplotlib, as PNG files.
+  int exit_code = 0;                 // Of a shell's last command. For Python, 1 after an error.
+  bool timed_out = false;
+  // The interpreter has ended, and `error` says why. The next cell starts a new one.
+  bool state_lost = false;
+};
+
+struct CellEvent {
+  enum class Type { kStdout, kStderr, kEnd };
+  Type type = Type::kEnd;
+  std::string data;
+};
+
+// One piece of code that a session runs. One thread at a time may use it. Destroying it before the
+// end interrupts the code.
+class SKIFF_EXPORT SandboxCell {
+ public:
+  virtual ~SandboxCell() = default;
+
+  // Returns the next event; after the last, kEnd again. kDeadlineExceeded: none came in time. Any
+  // other error is final; see SandboxSession::Run.
+  virtual absl::StatusOr<CellEvent> Next(absl::Duration timeout) = 0;
+  // After kDeadlineExceeded, call Next again when fd() is readable or due_in() has passed. Each
+  // call of Next may change both.
+  virtual int fd() const = 0;
+  virtual absl::Duration due_in() const = 0;
+  virtual const CellResult& result() const = 0;  // Complete after kEnd.
+};
+
+// An interpreter in a sandbox that keeps its state between cells. It outlives its handles and this
+// process. The cells of all handles run one at a time.
+class SKIFF_EXPORT SandboxSession {
+ public:
+  virtual ~SandboxSession() = default;
+
+  // Whether opening this handle started the interpreter.
+  virtual bool is_new() const = 0;
+
+  // Runs code and waits for it. A failure of the code and a timeout are results. `on_output` gets
+  // both streams as they are written. kAborted with the reason "SessionLost": the interpreter ended
+  // after the last cell; the code has not run, and the next call starts a new interpreter.
+  // kResourceExhausted: the cell of another caller ran for the whole timeout.
+  virtual absl::StatusOr<CellResult> Run(
+      absl::string_view code, const CellOptions& options = {},
+      const std::function<void(const CellEvent&)>& on_output = nullptr) = 0;
+  // The same without waiting for the code, which is sent during the calls of SandboxCell::Next.
+  virtual absl::StatusOr<std::unique_ptr<SandboxCell>> Start(absl::string_view code,
+                                                             const CellOptions& options = {}) = 0;
+  // Sends SIGINT to the cell that is running, whichever handle started it.
+  virtual absl::Status Interrupt() = 0;
+  // Kills the interpreter and its descendants, and waits. A later cell starts a new one.
+  virtual absl::Status Close() = 0;
+};
+
+// Listens on 127.0.0.1 and relays each connection to a port of a sandbox, until it is destroyed.
+// Every process of this machine can connect. It has a thread for each connection, up to 256.
+class SKIFF_EXPORT PortForward {
+ public:
+  virtual ~PortForward() = default;
+
+  virtual uint16_t port() const = 0;  // The local one.
+  std::string url() const { return "http://127.0.0.1:" + std::to_string(port()); }
+  // Why the latest connection was reset instead of relayed; OK if it was relayed.
+  virtual absl::Status last_error() const = 0;
+};
+
+// A handle to one sandbox; destroying it leaves the sandbox running. Once the sandbox has ended,
+// every call but Terminate is kAborted and says why. So it is while the sandbox is stopped, except
+// for Stop and Resume. No call is ever retried.
 //
-// A relative path starts at the sandbox's working directory. The errors of files, and of programs
-// that cannot start, are kNotFound (ENOENT), kPermissionDenied (EACCES, EPERM, EROFS),
-// kResourceExhausted (ENOSPC, the PID limit) or else kInvalidArgument, such as for a directory.
+// A relative path starts at the sandbox's working directory, and "~" is the user's home. The errors
+// of files, and of programs that cannot start, are kNotFound (ENOENT), kPermissionDenied (EACCES,
+// EPERM, EROFS), kResourceExhausted (ENOSPC, the PID limit) or else kInvalidArgument, such as for a
+// directory.
 class SKIFF_EXPORT Sandbox {
  public:
   virtual ~Sandbox() = default;
@@ -181,7 +308,8 @@ class SKIFF_EXPORT Sandbox {
   virtual absl::Status MakeDirectory(const std::string& path, const FileOptions& options = {}) = 0;
   // A file, a link, or a directory with all that it holds.
   virtual absl::Status Remove(const std::string& path, const FileOptions& options = {}) = 0;
-  // Copy a file or a directory tree to exactly the destination path, with permission bits. They
+  // Copy a file or a directory tree to exactly the destination path, with permission bits and the
+  // times of files. A file goes into a destination that is a directory or ends with "/". They
   // return the source paths that were skipped: devices, FIFOs and sockets, and for CopyOut links
   // that could lead out of the destination.
   virtual absl::StatusOr<std::vector<std::string>> CopyIn(const std::string& local_path,
@@ -211,6 +339,51 @@ class SKIFF_EXPORT Sandbox {
   virtual absl::StatusOr<std::unique_ptr<FileReader>> OpenFile(
       const std::string& /*path*/, const FileOptions& /*options*/ = {}) {
     return absl::UnimplementedError("this sandbox has no streams");
+  }
+
+  // Opens the session of that language and name, and starts its interpreter unless that runs.
+  virtual absl::StatusOr<std::unique_ptr<SandboxSession>> OpenSession(
+      const SessionOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this sandbox has no sessions");
+  }
+
+  // The sandbox ends this long from now; an infinite time removes the limit. kFailedPrecondition:
+  // the pod's activeDeadlineSeconds would end it earlier.
+  virtual absl::Status SetLifetime(absl::Duration /*lifetime*/) {
+    return absl::UnimplementedError("this sandbox has a fixed lifetime");
+  }
+  // Kills every process, stores the files in the cluster and gives up the node. The sandbox keeps
+  // its name and labels until Terminate. OK if it is stopped already. If the files cannot be
+  // stored, it goes on running with them.
+  virtual absl::Status Stop() { return absl::UnimplementedError("this sandbox cannot be stopped"); }
+  // Starts a stopped sandbox with its files and a new lifetime, and waits until it runs. OK if it
+  // runs already. kDeadlineExceeded: it is still starting. If it cannot start, it stays stopped.
+  virtual absl::Status Resume(absl::Duration /*timeout*/ = absl::Minutes(5)) {
+    return absl::UnimplementedError("this sandbox cannot be stopped");
+  }
+  virtual absl::StatusOr<SandboxUsage> Usage() {
+    return absl::UnimplementedError("this sandbox does not measure its usage");
+  }
+
+  // Waits until Connect succeeds, and closes that connection. kDeadlineExceeded.
+  virtual absl::Status WaitForPort(uint16_t /*port*/, absl::Duration /*timeout*/) {
+    return absl::UnimplementedError("this sandbox cannot wait for a port");
+  }
+  // `local_port` 0: any free one. Nothing needs to listen in the sandbox yet.
+  virtual absl::StatusOr<std::unique_ptr<PortForward>> Forward(uint16_t /*port*/,
+                                                               uint16_t /*local_port*/ = 0) {
+    return absl::UnimplementedError("this sandbox forwards no ports");
+  }
+
+  // Replaces the network rules (skiff/egress.h), and waits until the node enforces them.
+  // Connections that they do not allow end. kFailedPrecondition: the sandbox was created without
+  // rules.
+  virtual absl::Status SetNetwork(const Egress& /*egress*/) {
+    return absl::UnimplementedError("this sandbox has no network rules");
+  }
+  // Returns what the rules have refused.
+  virtual absl::StatusOr<Refusals> ListRefusals() {
+    return absl::UnimplementedError("this sandbox has no network rules");
   }
 };
 

@@ -11,6 +11,7 @@
 #include "api/local_path.h"
 #include "api/pod_isolation.h"
 #include "api/storage.h"
+#include "base/sandbox_changes.h"
 #include "base/sandbox_words.h"
 #include "client/run_data.h"
 #include "client/run_protocol.h"
@@ -36,6 +37,12 @@ bool RunsSandbox(const PodWithClaims& subject) {
   return absl::c_any_of(subject.pod.spec().containers(), [](const corev1::Container& container) {
     return !container.command().empty() && container.command(0) == kSandboxInitWord;
   });
+}
+
+bool ResumesSandbox(const PodWithClaims& subject) {
+  return HasDataInputs(subject.pod.metadata()) &&
+         absl::StrContains(api::PodAnnotation(subject.pod, kRunDataAnnotation),
+                           kSandboxChangesPath);
 }
 
 bool HasEnforcedSize(const corev1::PersistentVolumeClaim& claim, FindObject find) {
@@ -115,6 +122,9 @@ constexpr NodeFeature kNodeFeatures[] = {
     {"SkiffKeepFiles", kKeepFilesKey, HasTrueAnnotation<kKeepFilesKey>, NodeFeature::kIn02},
     {"SkiffKeepVolumes", kKeepVolumesAnnotation, HasTrueAnnotation<kKeepVolumesAnnotation>},
     {"SkiffReadOnlyBlock", "read-only block claims", HasReadOnlyBlockClaim, NodeFeature::kStandard},
+    {"SkiffSandboxResume", "resuming a sandbox", ResumesSandbox},
+    {"SkiffExistingHostPaths", "a path of the node among a sandbox's volumes",
+     HasTrueAnnotation<kExistingHostPathsAnnotation>},
     {kBlobsFeature, "large inputs, uploads and other Jobs' outputs",
      [](const PodWithClaims& subject) { return HasDataInputs(subject.pod.metadata()); }},
     {"SkiffEgress", "egress rules",

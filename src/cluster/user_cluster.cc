@@ -123,7 +123,7 @@ class LocalCluster::Acting final
       const ObjectRef ref{"pods", name_space, name};
       SKIFF_RETURN_IF_ERROR(state.AuthorizeWait(ref, timeout));
       SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr pod,
-                             sdk::AwaitSandbox(state.cluster->objects(), ref, timeout));
+                             sdk::AwaitSandbox(*this, state.cluster->objects(), ref, timeout));
       return sdk::MakePodSandbox(
           pod->As<corev1::Pod>(),
           std::make_shared<UserLink>(state.shared_from_this(), ref,
@@ -288,6 +288,17 @@ class LocalCluster::Acting final
       SKIFF_RETURN_IF_ERROR(Authorize("delete", ""));
       return link_->DeletePod();
     }
+    absl::StatusOr<UniqueFd> OpenChanges() override {
+      SKIFF_RETURN_IF_ERROR(Authorize("create", "exec"));
+      return link_->OpenChanges();
+    }
+    absl::Status WithCluster(absl::FunctionRef<absl::Status(Cluster&)> call) override {
+      return state_->Enter([&] {
+        Acting acting(state_->cluster, state_->user, state_->authorizer);
+        return call(acting);
+      });
+    }
+    bool Follow(const corev1::Pod& pod) override { return link_->Follow(pod); }
 
    private:
     absl::Status Authorize(const char* verb, const char* subresource) {

@@ -2,6 +2,8 @@
 #include "absl/strings/str_cat.h"
 #include "api/errors.h"
 #include "api/validation/addresses.h"
+#include "base/sandbox_changes.h"
+#include "node/containers/container_export.h"
 #include "node/node.h"
 
 namespace skiff::node {
@@ -84,6 +86,14 @@ void Node::OpenProcess(const std::string& pod_namespace, const std::string& pod_
     const auto name = FindEnterable(pod->object->As<corev1::Pod>(), pod->state, container,
                                     /*attach=*/request.command.empty());
     if (!name.ok()) return Refuse(reply_on, std::move(started), name.status());
+    if (request.command.size() == 2 && request.command[0] == kSandboxChangesWord) {
+      if (request.command[1] != pod->object->meta().uid()) {
+        return Refuse(reply_on, std::move(started),
+                      absl::NotFoundError("the pod has been replaced by another of the same name"));
+      }
+      return ExportContainer(pod_namespace, pod_name, *name, kExportChanges, reply_on,
+                             InSessionFrames(std::move(sink)), std::move(started));
+    }
     OpenStream(reply_on, std::move(started),
                [runtime = pod->runtime, uid = pod->object->meta().uid(), name = *name,
                 request = std::move(request), reply_on,

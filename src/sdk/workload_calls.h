@@ -46,6 +46,9 @@ class WorkloadCalls : public ClusterAccess {
   absl::StatusOr<std::vector<Upload>> ListUploads(const std::string& name_space) override;
   absl::Status DeleteUpload(const std::string& name, const std::string& name_space) override;
 
+  absl::StatusOr<std::vector<SandboxInfo>> ListSandboxes(const std::string& label_selector,
+                                                         const std::string& name_space) override;
+
   absl::StatusOr<ClusterTraits> Traits() override;
   absl::Status ExplainTimeout(const std::string& message, const ObjectRef& object,
                               bool clock_was_still) override;

@@ -18,6 +18,52 @@ static void expect_text(char* text, const char* part) {
   skiff_string_free(text);
 }
 
+static void check_session(skiff_sandbox* box) {
+  skiff_session* session = NULL;
+  skiff_cell* cell = NULL;
+  skiff_cell_event event;
+  size_t size = 0;
+  int is_new = 0;
+  FAILS(SKIFF_INVALID, "language",
+        skiff_sandbox_open_session(box, "perl", NULL, &session, NULL, &error));
+  OK(skiff_sandbox_open_session(box, "shell", "{\"env\":{\"A\":\"b\"}}", &session, &is_new,
+                                &error));
+  CHECK(is_new);
+  OK(skiff_session_interrupt(session, &error));
+  OK(skiff_session_close(session, &error));
+  OK(skiff_session_start(session, "echo $A; false", 14, "{\"timeoutMs\":60000}", &cell, &error));
+  do {
+    OK(skiff_cell_next(cell, SOON_MS, &event, &error));
+  } while (event.type != SKIFF_CELL_END);
+  CHECK(strstr(event.data, "\"exitCode\":1") != NULL);
+  CHECK(strcmp(skiff_cell_output(cell, 0, &size), "b\n") == 0 && size == 2);
+  CHECK(skiff_cell_output(cell, 2, &size) == NULL);
+  skiff_cell_free(&cell);
+  skiff_session_free(&session);
+}
+
+static void check_life_cycle(skiff_cluster* cluster, skiff_sandbox* box) {
+  char* json = NULL;
+  skiff_forward* forward = NULL;
+  uint16_t port = 0;
+  OK(skiff_sandbox_set_lifetime(box, -1, &error));
+  OK(skiff_sandbox_stop(box, &error));
+  FAILS(SKIFF_CONFLICT, "stopped", skiff_sandbox_usage(box, &json, &error));
+  OK(skiff_sandbox_list(cluster, NULL, NULL, &json, &error));
+  expect_text(json, "\"state\":\"stopped\"");
+  OK(skiff_sandbox_resume(box, SOON_MS, &error));
+  OK(skiff_sandbox_usage(box, &json, &error));
+  expect_text(json, "\"diskBytes\":");
+  FAILS(SKIFF_TIMEOUT, "port 80", skiff_sandbox_wait_for_port(box, 80, 0, &error));
+  OK(skiff_sandbox_forward(box, 80, &port, &forward, &error));
+  CHECK(port != 0);
+  OK(skiff_forward_last_error(forward, &error));
+  skiff_forward_free(&forward);
+  FAILS(SKIFF_CONFLICT, "network", skiff_sandbox_set_network(box, "\"public\"", &error));
+  OK(skiff_sandbox_refusals(box, &json, &error));
+  expect_text(json, "\"entries\":[]");
+}
+
 static void check_commands(skiff_sandbox* box) {
   const char* const script[] = {"sh", "-c", "cat; echo $A >&2; exit 3", NULL};
   const char* const sleeper[] = {"sleep", "1000", NULL};
@@ -162,6 +208,8 @@ TEST(a_sandbox_runs_commands_and_keeps_files) {
   OK(skiff_sandbox_find(cluster, NULL, "box", SOON_MS, &box, &error));
   check_commands(box);
   check_files(box);
+  check_session(box);
+  check_life_cycle(cluster, box);
   OK(skiff_sandbox_snapshot(box, "saved:v1", &references, &error));
   expect_text(references, "saved:v1");
   OK(skiff_sandbox_terminate(box, &error));

@@ -1,10 +1,12 @@
 """Root file systems for tests of image builds, made from this machine's files."""
 
+import glob
 import os
 import pathlib
 import re
 import shutil
 import subprocess
+import tempfile
 
 from support.image import BUSYBOX
 
@@ -35,6 +37,13 @@ def _add(root, path):
         _add(root, source.parent / os.readlink(source))
 
 
+def add_program(root, path):
+    """Adds a program of this machine with its shared libraries."""
+    needed = subprocess.check_output(["ldd", path], text=True)
+    for each in (path, *re.findall(r"(/\S+) \(0x", needed)):
+        _add(root, each)
+
+
 def with_apt_and_pip(root):
     """Adds this machine's apt, dpkg, Python and pip, and an empty package database."""
     with_busybox(root)
@@ -61,4 +70,32 @@ def with_apt_and_pip(root):
     (root / "var/lib/dpkg/status").touch()
     (root / "etc/passwd").write_text("root:x:0:0::/root:/bin/sh\n_apt:x:42:65534::/:/bin/false\n")
     (root / "etc/group").write_text("root:x:0:\n")
+    return root
+
+
+_PLOT = """
+import io, sys, matplotlib.pyplot as plt
+plt.plot([1, 2]); plt.savefig(io.BytesIO())
+print(*{name.partition(".")[0] for name in sys.modules})
+"""
+
+
+def add_matplotlib(root):
+    """Adds this machine's matplotlib, and what it imports, to the result of with_apt_and_pip."""
+    packages = pathlib.Path("/usr/lib/python3/dist-packages")
+    with tempfile.TemporaryDirectory() as home:
+        names = subprocess.check_output(["/usr/bin/python3", "-c", _PLOT], text=True,
+                                        env={"HOME": home}).split()
+    trees = [pathlib.Path("/usr/share/matplotlib")]
+    for name in names:
+        trees += [packages / name] if (packages / name).is_dir() else []
+        for module in (*packages.glob(f"{name}.py"), *packages.glob(f"{name}.*.so")):
+            _add(root, module)
+    for tree in trees:
+        shutil.copytree(tree, root / tree.relative_to("/"), dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns("tests", "sample_data", "include"))
+    modules = [*(root / packages.relative_to("/")).rglob("*.so")]
+    needed = subprocess.run(["ldd", *modules], text=True, capture_output=True, check=False).stdout
+    for path in {*re.findall(r"=> (/\S+) \(0x", needed), *glob.glob("/etc/matplotlibrc")}:
+        _add(root, path)
     return root

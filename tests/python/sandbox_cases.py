@@ -1,11 +1,16 @@
 """What a sandbox does however it is reached. sandbox_test.py runs these cases for each way."""
 
+import contextlib
 import io
 import os
 import pathlib
 import signal
 import socket
 import time
+import urllib.request
+import warnings
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import skiff
 from support import eventually, temporary_directory
@@ -170,6 +175,44 @@ class CommandCases(SharedSandbox):
                 connection.shutdown(socket.SHUT_WR)
                 self.assertEqual(connection.makefile("rb").read(), b"ping")
 
+    def test_a_forwarded_port_serves_any_client(self):
+        self.box.write_file("/www/index.html", page := os.urandom(3 << 20))
+        with self.assertRaisesRegex(TimeoutError, "port 8001"):
+            self.box.wait_for_port(8001, timeout=0)
+        fetch = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
+        with self.box.forward(8001) as forward:
+            with self.assertRaises(OSError):
+                fetch(forward.url, timeout=SOON)
+            self.assertIsInstance(forward.last_error, ConnectionRefusedError)
+            with self.assertRaisesRegex(skiff.AlreadyExistsError, "in use"):
+                self.box.forward(8001, forward.port)
+            with self.box.start("sleep 0.1; exec busybox httpd -f -p 8001 -h /www"):
+                self.box.wait_for_port(8001, SOON)
+                idle = socket.create_connection(("127.0.0.1", forward.port), SOON)
+                with idle, fetch(f"{forward}/index.html", timeout=SOON) as response:
+                    self.assertTrue(response.read() == page)
+                    forward.close()
+                    self.assertEqual(idle.recv(1), b"")
+        with self.assertRaises(ConnectionRefusedError):
+            socket.create_connection(("127.0.0.1", forward.port))
+
+    def test_the_input_of_a_terminal_ends_for_every_reader(self):
+        for script, given, ending in (("cat", "no newline", "no newlineno newline"),
+                                      ("cat; cat; echo end", "a\n", "end\r\n"),
+                                      ("sleep 0.1; sh -i; echo end", None, "end\r\n")):
+            with self.subTest(script):
+                self.assertTrue(self.output(script, terminal=True, input=given,
+                                            timeout=SOON).endswith(ending))
+
+    def test_dropping_the_handle_of_a_running_command_warns(self):
+        with self.assertWarnsRegex(RuntimeWarning, "sleep 4008.*background=True"):
+            self.box.start("sleep 4008")
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            self.box.start(["sleep", "1000"]).close()
+            self.box.start(["echo"]).wait(SOON)
+        self.assertEqual([each for each in caught if each.category is RuntimeWarning], [])
+
 
 class FileCases(SharedSandbox):
     def local(self):
@@ -276,8 +319,101 @@ class FileCases(SharedSandbox):
         with self.assertRaisesRegex(FileNotFoundError, "local file"):
             self.box.copy_in(pathlib.Path(local / "none"), "/out/none")
 
+    def test_a_tilde_is_the_home_directory(self):
+        home = self.output("echo ~").strip()
+        self.box.write_file("~/note", "mine")
+        self.box.write_file("~ann/note", "hers")
+        self.box.write_file("./~/note", "literal")
+        self.assertEqual(self.output("cat ~/note /ann/note /work/~/note"), "minehersliteral")
+        self.assertEqual(self.box.read_file("~/note", user="ann"), b"hers")
+        self.assertEqual(self.output("pwd", working_dir="~").strip(), home)
+        with mock.patch.dict(os.environ, HOME=str(local := self.local())):
+            self.box.copy_out("~/note", "~/copy")
+        self.assertEqual((local / "copy").read_text(), "mine")
+        self.box.remove("./~")
+
+    def test_a_file_is_copied_into_a_directory_with_its_time(self):
+        local, back = self.local(), self.local()
+        (local / "data.csv").write_text("1")
+        os.utime(local / "data.csv", (0, 1_500_000_000))
+        for directory in ("/tmp", "/new/"):
+            self.box.copy_in(local / "data.csv", directory)
+            self.assertEqual(self.box.stat(f"{directory}/data.csv").modified, 1_500_000_000)
+        self.box.copy_out("/new/data.csv", back)
+        self.assertEqual((back / "data.csv").stat().st_mtime, 1_500_000_000)
+
+    def test_a_second_copy_replaces_read_only_files_and_links(self):
+        source = self.local()
+        (source / "target").write_text("3")
+        (source / "entry").symlink_to("target")
+        (source / "object").write_text("old")
+        (source / "object").chmod(0o444)
+        self.box.make_directory("/again", mode=0o777)
+        self.box.copy_in(source, "/again/tree", user="ann")
+        for name, text in (("entry", "1"), ("object", "2")):
+            (source / name).unlink()
+            (source / name).write_text(text)
+        self.box.copy_in(source, "/again/tree", user="ann")
+        self.assertEqual(self.output("cd /again/tree; cat entry object target"), "123")
+
 
 class LifeCases(SharedSandbox):
+    def test_a_stopped_sandbox_keeps_its_name_labels_and_files(self):
+        box = self.sandbox(labels={"case": "stop"}, user=1000, working_dir="/work", disk="64Mi")
+        other = self.client.find_sandbox(box.name)
+        box.remove("/bin/yes", user=0)
+        box.exec("echo 1 > a; busybox ln a b; busybox chmod 750 a; busybox truncate -s 1G sparse")
+        shell = box.shell()
+        with box.start(["sleep", "1000"]) as running, ThreadPoolExecutor() as pool:
+            waiting = pool.submit(running.wait, SOON)
+            box.stop()
+            with contextlib.suppress(skiff.SandboxStoppedError):  # It may see the stop first.
+                self.assertEqual(waiting.result().signal, 9)
+        for number in (1, 2):
+            box.stop()
+            other.stop()
+            (info,) = self.client.sandboxes(labels={"case": "stop"})
+            self.assertEqual((info.name, info.state, info.image), (box.name, "stopped", IMAGE))
+            with self.assertRaisesRegex(skiff.SandboxStoppedError, "resume"):
+                box.exec(["echo"])
+            with self.assertRaises(skiff.AlreadyExistsError):
+                self.client.sandbox(IMAGE, name=box.name)
+            self.client.find_sandbox(box.name).resume()
+            box.resume()
+            self.assertEqual(
+                box.exec("echo more >> b; wc -l < a; stat -c '%u %s' sparse; ls /bin/yes").stdout,
+                b"%d\n1000 1073741824\n" % (number + 1))
+        with self.assertRaises(skiff.SessionLostError):
+            shell.run("true")
+        with self.assertRaisesRegex(skiff.UnavailableError, "has been resumed"):
+            other.stat("a")
+        self.assertEqual(other.stat("a").mode & 0o777, 0o750)
+        box.stop()
+        other.terminate()
+        self.assertEqual(self.client.sandboxes("case=stop"), [])
+        self.assertEqual(self.client.list("secrets", "default"), [])
+        with self.assertRaisesRegex(skiff.SandboxEndedError, "deleted"):
+            box.resume()
+
+    def test_usage_counts_cpu_memory_and_disk(self):
+        box = self.sandbox()
+        before = box.usage()
+        box.write_file("/usage", bytes(8 << 20))
+        with box.start("busybox dd if=/dev/zero bs=40M count=1 | sleep 1000"):
+            eventually(lambda: box.usage().memory_bytes > 40 << 20)
+        after = box.usage()
+        self.assertGreater(after.cpu_seconds, before.cpu_seconds)
+        self.assertEqual((after.disk_bytes - before.disk_bytes + (1 << 19)) >> 20, 8)
+
+    def test_the_lifetime_can_be_shortened(self):
+        box = self.sandbox(lifetime=None)
+        with self.assertRaisesRegex(skiff.InvalidError, "above 0"):
+            box.set_lifetime(0)
+        with box.start(["sleep", "1000"]) as running:
+            box.set_lifetime(0.2)
+            with self.assertRaisesRegex(skiff.SandboxEndedError, "lifetime"):
+                running.wait(SOON)
+
     def test_an_ended_sandbox_fails_every_call_and_is_not_mistaken_for_its_successor(self):
         first = self.sandbox(name="twice")
         with first.start(["sleep", "1000"]) as running:

@@ -94,6 +94,8 @@ class Embedded(CommandCases, FileCases, LifeCases, unittest.TestCase):
         with self.assertRaisesRegex(skiff.ExhaustedError, "PID limit"):
             while len(running) < 8:
                 running.append(box.start(["sleep", "1000"]))
+        for each in running:
+            self.addCleanup(each.close)
         running[0].kill()
         self.assertEqual(running[0].wait(SOON).signal, 9)
 
@@ -153,6 +155,8 @@ class OtherKubernetes(SharedSandbox, unittest.TestCase):
                             (FileNotFoundError, lambda: box.exec(["none"])),
                             (IsADirectoryError, lambda: box.write_file("/tmp", "x")),
                             (skiff.UnsupportedError, box.list_files),
+                            (skiff.UnsupportedError, box.shell),
+                            (skiff.UnsupportedError, box.stop),
                             (skiff.UnsupportedError, lambda: box.start("ls", background=True))):
             with self.assertRaises(error):
                 call()

@@ -300,6 +300,13 @@ class Sandboxes(Case):
                 self.assertIn(b"/dev/pts/", box.attach(started.id).wait(PATIENCE).stdout)
                 with self.assertRaises(ConnectionRefusedError):
                     box.connect(80)
+                self.assertEqual(box.shell().run("rm /bin/sleep; echo ran").stdout, b"ran\n")
+                self.assertGreater(box.usage().disk_bytes, 0)
+                box.set_lifetime(None)
+                box.stop()
+                box.resume()
+                self.assertEqual(box.read_file("/work/in"), b"file ")
+                self.assertRaises(FileNotFoundError, box.stat, "/bin/sleep")
 
 
 class Pulls(Case):

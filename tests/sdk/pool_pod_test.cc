@@ -13,7 +13,7 @@ TEST_CASE("APooledPodWaitsForItsClaimBeforeItsLifetime") {
   const auto pod = PodOfPool(options, "id");
   REQUIRE(pod.ok());
   CHECK(pod->spec().containers(0).command(1) == "3600,100");
-  CHECK(pod->spec().active_deadline_seconds() == 3600 + 300 + 100);
+  CHECK(pod->spec().active_deadline_seconds() == kNoSandboxDeadline);
   CHECK(pod->metadata().labels().at(kSandboxPoolLabel) == "id");
   options.sandbox.lifetime = absl::InfiniteDuration();
   const auto endless = PodOfPool(options, "id");

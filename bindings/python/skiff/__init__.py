@@ -30,7 +30,10 @@ from .results import ExecResult, JobOutput, MapResult, Response
 from .sandbox import Sandbox
 from .sandbox_commands import Command
 from .sandbox_pool import SandboxPool, SandboxPoolStatus
-from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo, Output
+from .sandbox_ports import PortForward
+from .sandbox_results import (BackgroundCommand, CellResult, CommandExit, CommandResult, ErrorInfo,
+                              FileInfo, Output, SandboxInfo, SandboxUsage)
+from .sandbox_sessions import Session
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
 from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
@@ -55,8 +58,9 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "MAX_INPUT_BYTES", "MapResult", "Response", "OutputRef", "SavedOutputs", "Upload",
            "BackgroundCommand", "Command", "CommandExit", "CommandResult", "FileInfo", "Output",
            "Sandbox", "SandboxPool", "SandboxPoolStatus",
+           "CellResult", "ErrorInfo", "PortForward", "SandboxInfo", "SandboxUsage", "Session",
            # Type checkers read only literal names here.
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",
            "DataLossError", "UnsupportedError", "InternalError", "ImageBuildError",
-           "SandboxEndedError"]
+           "SandboxEndedError", "SandboxStoppedError", "SessionLostError"]

@@ -26,6 +26,8 @@ def close_when_done(opening: concurrent.futures.Future[Any]) -> None:
 
 
 class AsyncIO(IO):
+    call_wait_ms = 0
+
     def __init__(self) -> None:
         self._pool = concurrent.futures.ThreadPoolExecutor(_THREADS, "skiff-aio")
         self._waiting: dict[Pollable, Callable[[], None]] = {}
@@ -88,8 +90,11 @@ class AsyncIO(IO):
             else:
                 await self._readable(stream, left)
 
-    async def readable(self, source: Pollable) -> None:
-        await self._readable(source, None)
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def readable(self, source: Pollable, timeout: float | None = None) -> None:
+        await self._readable(source, timeout)
 
     async def _readable(self, stream: Pollable, seconds: float | None) -> None:
         if stream in self._waiting:

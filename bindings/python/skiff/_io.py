@@ -6,6 +6,7 @@ The waits are written as coroutines that wait only through an `IO`. The methods 
 from __future__ import annotations
 
 import select
+import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any, TypeVar, cast
 
@@ -17,6 +18,9 @@ T = TypeVar("T")
 
 class IO:
     """Waits by blocking the calling thread."""
+
+    # How long a function that is passed to `call` may wait by itself. Ctrl-C takes that long.
+    call_wait_ms = 100
 
     async def call(self, function: Callable[..., T], *arguments: Any) -> T:
         """Calls a function that blocks briefly."""
@@ -40,11 +44,14 @@ class IO:
     async def next(self, stream: Stream[T], timeout: float | None) -> T | None:
         return stream.next() if timeout is None else stream.next(timeout)
 
-    async def readable(self, source: Pollable) -> None:
-        """Waits until the descriptor is readable."""
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)  # noqa: ASYNC251 - This class blocks.
+
+    async def readable(self, source: Pollable, timeout: float | None = None) -> None:
+        """Waits until the descriptor is readable, or `timeout` seconds have passed."""
         poll = select.poll()
         poll.register(source.fileno(), select.POLLIN)
-        poll.poll()
+        poll.poll(None if timeout is None else min(timeout, 86400) * 1000)
 
 
 def complete(work: Awaitable[T]) -> T:

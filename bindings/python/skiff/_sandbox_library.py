@@ -22,6 +22,13 @@ class CommandEvent(ctypes.Structure):
                 ("oom_killed", ctypes.c_int))
 
 
+class CellEvent(ctypes.Structure):
+    """skiff_cell_event."""
+
+    _fields_ = (("type", ctypes.c_int), ("data", ctypes.c_void_p), ("size", ctypes.c_size_t),
+                ("fd", ctypes.c_int), ("due_in_ms", ctypes.c_int64))
+
+
 _V, _S, _I, _L = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int, ctypes.c_int64
 _Z, _H, _PV = ctypes.c_size_t, ctypes.c_uint16, ctypes.POINTER(ctypes.c_void_p)
 # Each returns a code, and takes an error after these arguments.
@@ -42,6 +49,21 @@ _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_copy_in": (_V, _S, _S, _S, _PV),
     "sandbox_copy_out": (_V, _S, _S, _S, _PV),
     "sandbox_connect": (_V, _H, ctypes.POINTER(_I)),
+    "sandbox_list": (_V, _S, _S, _PV),
+    "sandbox_set_lifetime": (_V, _L),
+    "sandbox_stop": (_V,),
+    "sandbox_resume": (_V, _L),
+    "sandbox_usage": (_V, _PV),
+    "sandbox_set_network": (_V, _S),
+    "sandbox_refusals": (_V, _PV),
+    "sandbox_wait_for_port": (_V, _H, _L),
+    "sandbox_forward": (_V, _H, ctypes.POINTER(_H), _PV),
+    "forward_last_error": (_V,),
+    "sandbox_open_session": (_V, _S, _S, _PV, ctypes.POINTER(_I)),
+    "session_start": (_V, _S, _Z, _S, _PV),
+    "session_interrupt": (_V,),
+    "session_close": (_V,),
+    "cell_next": (_V, _L, ctypes.POINTER(CellEvent)),
     "sandbox_pool_open": (_V, _S, _S, _S, _Z, _L, _PV),
     "sandbox_pool_acquire": (_V, _L, _PV, _PV),
     "sandbox_pool_wait_open": (_V, _Z, _L, _PV),
@@ -57,9 +79,15 @@ for _name, (_result, *_arguments) in {
         **{name: (_I, *arguments, _PV) for name, arguments in _FALLIBLE.items()},
         "sandbox_free": (None, _PV), "command_free": (None, _PV),
         "sandbox_pool_free": (None, _PV), "sandbox_name": (_S, _V),
+        "forward_free": (None, _PV), "session_free": (None, _PV), "cell_free": (None, _PV),
+        "cell_output": (_V, _V, _Z, ctypes.POINTER(_Z)),
         "command_id": (_L, _V), "command_fd": (_I, _V)}.items():
     _function = getattr(lib, f"skiff_{_name}")
     _function.restype, _function.argtypes = _result, _arguments
+
+_BY_REASON: dict[str, type[errors.SkiffError]] = {
+    "SandboxEnded": errors.SandboxEndedError, "SandboxStopped": errors.SandboxStoppedError,
+    "SessionLost": errors.SessionLostError}
 
 
 @functools.cache
@@ -70,8 +98,8 @@ def _os_error_class(code: int, number: int) -> type[Any]:
 
 def specific(error: errors.SkiffError) -> errors.SkiffError:
     """Returns a file's error as one that is also FileNotFoundError, PermissionError and so on."""
-    if error.reason == "SandboxEnded":
-        return errors.SandboxEndedError(str(error), error.status)
+    if error.reason in _BY_REASON:
+        return _BY_REASON[error.reason](str(error), error.status)
     number = getattr(errno, error.reason, None)
     if not isinstance(number, int):
         return error
@@ -108,12 +136,13 @@ def free_handle(handle: Handle, free: Any) -> None:
 
 
 class SandboxHandle:
-    """A skiff_sandbox, which is freed with this object. `keep` lives as long."""
+    """A skiff_sandbox or skiff_session, which is freed with this object. `keep` lives as long."""
 
-    def __init__(self, pointer: ctypes.c_void_p, keep: object) -> None:
+    def __init__(self, pointer: ctypes.c_void_p, keep: object,
+                 free: Any = lib.skiff_sandbox_free) -> None:
         self._keep = keep
         self._handle = Handle(pointer, lambda: ValueError("the sandbox's handle is closed"))
-        weakref.finalize(self, free_handle, self._handle, lib.skiff_sandbox_free).atexit = False
+        weakref.finalize(self, free_handle, self._handle, free).atexit = False
 
     def call(self, function: Any, *arguments: Any) -> None:
         with self._handle as pointer:

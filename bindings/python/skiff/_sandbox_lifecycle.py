@@ -2,8 +2,10 @@
 from __future__ import annotations
 
 import contextlib
+import ctypes
+import json
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, TypedDict
 
 from . import errors
@@ -11,11 +13,13 @@ from ._arguments import text
 from ._backend import Object, failure, name_selector
 from ._image_builds import reference_of
 from ._io import IO
-from ._library import Deadline
+from ._library import Deadline, lib, take
 from ._operations import Operations
 from ._sandbox_library import manifest, milliseconds, options
 from .files import UploadInfo
 from .images import Image
+from .network import Network, network_json
+from .sandbox_results import SandboxInfo
 
 if TYPE_CHECKING:
     from .client import Client
@@ -36,7 +40,7 @@ class SandboxOptions(TypedDict, total=False):
     memory: int | str | None
     disk: int | str | None
     pids: int | None
-    network: bool
+    network: Network
     user_namespace: bool
     strict: bool
     lifetime: float | None
@@ -44,6 +48,21 @@ class SandboxOptions(TypedDict, total=False):
     labels: Mapping[str, str] | None
     pod_patch: Object | None
     files: Mapping[str, UploadInfo] | None
+    volumes: Mapping[str, str | os.PathLike[str]] | None
+    secrets: Sequence[str]
+    pull_secrets: Sequence[str]
+    gpus: int
+    gpu_resource: str
+
+
+def id_of(pod: Object) -> str:
+    """Returns what identifies a sandbox, whose pod is replaced when it stops."""
+    meta = pod["metadata"]
+    return str(meta.get("annotations", {}).get("skiff.dev/sandbox-id", meta["uid"]))
+
+
+def _names(names: Sequence[str] | None) -> list[str]:
+    return [names] if isinstance(names, str) else list(names or ())
 
 
 def _uploads(client: Client, files: Mapping[str, UploadInfo]) -> Object:
@@ -59,12 +78,17 @@ def _uploads(client: Client, files: Mapping[str, UploadInfo]) -> Object:
 def encode(client: Client, given: SandboxOptions, namespace: str | None = None) -> bytes:
     if unknown := given.keys() - SandboxOptions.__annotations__.keys():
         raise TypeError(f"sandbox() got an unexpected keyword argument {min(unknown)!r}")
+    network = given.get("network")
     return options(
         name=given.get("name"), env=dict(given.get("env") or {}),
         labels=dict(given.get("labels") or {}), workingDir=given.get("working_dir"),
         user=given.get("user"), cpu=given.get("cpu"), memory=given.get("memory"),
         disk=given.get("disk"), pids=(given["pids"] or 0) if "pids" in given else None,
-        network=given.get("network"), userNamespace=given.get("user_namespace"),
+        network=None if network is None else network_json(network),
+        userNamespace=given.get("user_namespace"),
+        volumes={str(path): str(source) for path, source in (given.get("volumes") or {}).items()},
+        secrets=_names(given.get("secrets")), pullSecrets=_names(given.get("pull_secrets")),
+        gpus=given.get("gpus"), gpuResource=given.get("gpu_resource"),
         strict=given.get("strict"), podPatch=given.get("pod_patch"),
         files=_uploads(client, given.get("files") or {}), namespace=namespace,
         lifetimeMs=milliseconds(given["lifetime"]) if "lifetime" in given else None,
@@ -99,16 +123,30 @@ async def create(client: Client, io: IO, image: str | Image, given: SandboxOptio
 
 
 async def find(client: Client, io: IO, name: str, namespace: str, deadline: Deadline) -> Object:
-    """Returns the pod once it runs."""
+    """Returns the pod once it runs, or if it is stopped."""
     return await Operations(client, io).sandbox_pod(name, namespace, deadline)
 
 
-async def terminate(client: Client, io: IO, name: str, namespace: str, uid: str) -> None:
-    """Deletes the pod, unless it is a later one of the same name, and waits until it is gone."""
+def select(client: Client, labels: str | Mapping[str, str] | None,
+           namespace: str) -> list[SandboxInfo]:
+    if isinstance(labels, Mapping):
+        for value in (*labels, *labels.values()):
+            if "," in value:  # It would begin another requirement.
+                raise errors.InvalidError(f"{value!r} is not a label's key or value")
+        labels = ",".join(f"{key}={value}" for key, value in labels.items())
+    out = ctypes.c_void_p()
+    client._call(lib.skiff_sandbox_list, text(namespace), text(labels), ctypes.byref(out))
+    return [SandboxInfo(each["name"], each["namespace"], each["state"], each["detail"],
+                        each["image"], each["labels"], each["createdMs"] / 1000)
+            for each in json.loads(take(out))]
+
+
+async def terminate(client: Client, io: IO, name: str, namespace: str, sandbox_id: str) -> None:
+    """Deletes the pod, unless it is another sandbox's by now, and waits until it is gone."""
     deadline = Deadline(_DELETE_TIMEOUT)
     with await io.open(client.watch, "pods", namespace, None, name_selector(name)) as changes:
         try:
-            if (await io.call(client.get, "pods", name, namespace))["metadata"]["uid"] != uid:
+            if id_of(await io.call(client.get, "pods", name, namespace)) != sandbox_id:
                 return
         except errors.NotFoundError:
             return

@@ -23,6 +23,7 @@ from ._async_io import AsyncIO
 from ._backend import Object, Stream
 from ._library import Deadline
 from ._manifests import command_words
+from ._opening import Opening
 from ._operations import Operations
 from ._options import arguments
 from ._run import Content, Uploadable
@@ -30,7 +31,8 @@ from ._sandbox_lifecycle import START_TIMEOUT, SandboxOptions
 from ._transfer import Progress
 from .aio_files import File, Upload, upload_of
 from .aio_sandbox import Command, OpeningSandbox, Sandbox
-from .aio_sandbox_pool import Opening, SandboxPool
+from .aio_sandbox_pool import SandboxPool
+from .aio_sandbox_sessions import PortForward, Session
 from .backups import Backup, RestoredClaim
 from .files import OutputRef, SavedOutputs, UploadInfo, open_output
 from .images import Image, ImageInfo
@@ -41,6 +43,7 @@ from .queues import AsyncQueue as Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox_pool import MAX_IDLE
 from .sandbox_pool import SandboxPool as BlockingPool
+from .sandbox_results import SandboxInfo
 from .server_options import Audit, Datastore
 from .streams import Event
 
@@ -49,8 +52,8 @@ if TYPE_CHECKING:
 
     from ._map import Items, Task
 
-__all__ = ["Client", "Cluster", "Command", "File", "Job", "Queue", "Sandbox", "SandboxPool",
-           "Upload", "Watch", "connect"]
+__all__ = ["Client", "Cluster", "Command", "File", "Job", "PortForward", "Queue", "Sandbox",
+           "SandboxPool", "Session", "Upload", "Watch", "connect"]
 
 
 class _Opened:
@@ -321,17 +324,21 @@ class Client(_Opened):
                 env: Mapping[str, str] | None = None, working_dir: str | None = None,
                 user: int | str | None = None, cpu: float | str | None = None,
                 memory: int | str | None = None, disk: int | str | None = None,
-                pids: int | None = 512, network: bool = False, user_namespace: bool = True,
+                pids: int | None = 512, network: Network = False, user_namespace: bool = True,
                 strict: bool = True, lifetime: float | None = 3600,
                 start_timeout: float | None = START_TIMEOUT,
                 labels: Mapping[str, str] | None = None,
                 pod_patch: Object | None = None,
-                files: Mapping[str, UploadInfo] | None = None) -> OpeningSandbox:
+                files: Mapping[str, UploadInfo] | None = None,
+                volumes: Mapping[str, str | os.PathLike[str]] | None = None,
+                secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (), gpus: int = 0,
+                gpu_resource: str = "nvidia.com/gpu") -> OpeningSandbox:
         given = SandboxOptions(
             name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
-            pod_patch=pod_patch, files=files)
+            pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
         return OpeningSandbox(self.sync, self._io, functools.partial(
             _sandbox_lifecycle.create, self.sync, self._io, image, given))
 
@@ -339,16 +346,21 @@ class Client(_Opened):
                      namespace: str = "", env: Mapping[str, str] | None = None,
                      working_dir: str | None = None, user: int | str | None = None,
                      cpu: float | str | None = None, memory: int | str | None = None,
-                     disk: int | str | None = None, pids: int | None = 512, network: bool = False,
-                     user_namespace: bool = True, strict: bool = True,
+                     disk: int | str | None = None, pids: int | None = 512,
+                     network: Network = False, user_namespace: bool = True, strict: bool = True,
                      lifetime: float | None = 3600, start_timeout: float | None = START_TIMEOUT,
                      labels: Mapping[str, str] | None = None,
-                     pod_patch: Object | None = None) -> Opening[SandboxPool]:
+                     pod_patch: Object | None = None,
+                     files: Mapping[str, UploadInfo] | None = None,
+                     volumes: Mapping[str, str | os.PathLike[str]] | None = None,
+                     secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (),
+                     gpus: int = 0, gpu_resource: str = "nvidia.com/gpu") -> Opening[SandboxPool]:
         given = SandboxOptions(
             namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
-            pod_patch=pod_patch)
+            pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
 
         async def open_pool() -> SandboxPool:
             reference = await _image_builds.reference_of(self.sync, self._io, image, namespace)
@@ -356,6 +368,10 @@ class Client(_Opened):
                 BlockingPool, self.sync, reference, size, max_idle, given), self._io)
 
         return Opening(open_pool)
+
+    async def sandboxes(self, labels: str | Mapping[str, str] | None = None,
+                        namespace: str = "") -> builtins.list[SandboxInfo]:
+        return await self._io.call(self.sync.sandboxes, labels, namespace)
 
     def find_sandbox(self, name: str, namespace: str = "",
                      timeout: float | None = START_TIMEOUT) -> OpeningSandbox:

@@ -6,15 +6,27 @@ import functools
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
 
-from . import sandbox, sandbox_commands
+from . import sandbox, sandbox_commands, sandbox_ports, sandbox_sessions
 from ._async_io import AsyncIO
 from ._backend import Object
 from ._library import Deadline
+from ._opening import Opening
+from ._sandbox_lifecycle import START_TIMEOUT
 from ._transfer import Readable
 from .aio_files import File
+from .aio_sandbox_sessions import PortForward, Session
+from .network import Network, Refusals
 from .sandbox import MAX_BYTES, Path, Terminal
 from .sandbox_commands import MAX_OUTPUT
-from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo, Output
+from .sandbox_results import (
+    BackgroundCommand,
+    CommandExit,
+    CommandResult,
+    FileInfo,
+    Output,
+    SandboxUsage,
+)
+from .sandbox_sessions import SessionOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -101,6 +113,46 @@ class Sandbox:
 
     async def terminate(self) -> None:
         await self.sync._terminate(self._io)
+
+    async def set_lifetime(self, seconds: float | None) -> None:
+        await self._call(self.sync.set_lifetime, seconds)
+
+    async def stop(self) -> None:
+        await self._call(self.sync.stop)
+
+    async def resume(self, timeout: float | None = START_TIMEOUT) -> None:
+        await self.sync._resume(self._io, Deadline(timeout))
+
+    async def usage(self) -> SandboxUsage:
+        return await self._call(self.sync.usage)
+
+    async def set_network(self, network: Network) -> None:
+        await self._call(self.sync.set_network, network)
+
+    async def refusals(self) -> Refusals:
+        return await self._call(self.sync.refusals)
+
+    def python(self, name: str = "default", **given: Unpack[SessionOptions]) -> Opening[Session]:
+        """Await the result, or enter it with `async with`, which also closes the session."""
+        return self._session(functools.partial(self.sync.python, name, **given))
+
+    def shell(self, name: str = "default", **given: Unpack[SessionOptions]) -> Opening[Session]:
+        return self._session(functools.partial(self.sync.shell, name, **given))
+
+    def _session(self, open_sync: Callable[[], sandbox_sessions.Session]) -> Opening[Session]:
+        async def open_session() -> Session:
+            return Session(await self._io.call(open_sync), self._io)
+
+        return Opening(open_session)
+
+    async def wait_for_port(self, port: int, timeout: float | None = 60) -> None:
+        await sandbox_ports.wait_for_port(self.sync._handle, self._io, port, Deadline(timeout))
+
+    def forward(self, port: int, local_port: int = 0) -> Opening[PortForward]:
+        async def open_forward() -> PortForward:
+            return PortForward(await self._io.acquire(self.sync.forward, port, local_port))
+
+        return Opening(open_forward)
 
     async def _call(self, function: Callable[..., T], *arguments: Any, **given: Any) -> T:
         return await self._io.call(functools.partial(function, *arguments, **given))

@@ -25,6 +25,7 @@ from .queues import Queue
 from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox import Sandbox
 from .sandbox_pool import MAX_IDLE, SandboxPool
+from .sandbox_results import SandboxInfo
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -301,46 +302,61 @@ class Client(Backend):
                 env: Mapping[str, str] | None = None, working_dir: str | None = None,
                 user: int | str | None = None, cpu: float | str | None = None,
                 memory: int | str | None = None, disk: int | str | None = None,
-                pids: int | None = 512, network: bool = False, user_namespace: bool = True,
+                pids: int | None = 512, network: Network = False, user_namespace: bool = True,
                 strict: bool = True, lifetime: float | None = 3600,
                 start_timeout: float | None = START_TIMEOUT,
                 labels: Mapping[str, str] | None = None,
                 pod_patch: Object | None = None,
-                files: Mapping[str, UploadInfo] | None = None) -> Sandbox:
+                files: Mapping[str, UploadInfo] | None = None,
+                volumes: Mapping[str, str | os.PathLike[str]] | None = None,
+                secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (), gpus: int = 0,
+                gpu_resource: str = "nvidia.com/gpu") -> Sandbox:
         """Creates a pod for untrusted code, and waits until it runs. It ends with `terminate`, or
         by itself after `lifetime` seconds. Memory and disk are limited to 1Gi unless they are
         given. With `strict` it does not start where the host cannot enforce all of this.
-        `files` maps paths to uploads, of which the sandbox may change its own copy."""
+        `files` maps paths to uploads, of which the sandbox may change its own copy.
+        `network`, `volumes`, `secrets`, `pull_secrets` and `gpus` are as in `run`."""
         given = SandboxOptions(
             name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
-            pod_patch=pod_patch, files=files)
+            pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
         return self._open_sandbox(complete(_sandbox_lifecycle.create(self, IO(), image, given)))
 
     def sandbox_pool(self, image: str | Image, size: int = 4, *, max_idle: float = MAX_IDLE,
                      namespace: str = "", env: Mapping[str, str] | None = None,
                      working_dir: str | None = None, user: int | str | None = None,
                      cpu: float | str | None = None, memory: int | str | None = None,
-                     disk: int | str | None = None, pids: int | None = 512, network: bool = False,
-                     user_namespace: bool = True, strict: bool = True,
+                     disk: int | str | None = None, pids: int | None = 512,
+                     network: Network = False, user_namespace: bool = True, strict: bool = True,
                      lifetime: float | None = 3600, start_timeout: float | None = START_TIMEOUT,
                      labels: Mapping[str, str] | None = None,
-                     pod_patch: Object | None = None) -> SandboxPool:
+                     pod_patch: Object | None = None,
+                     files: Mapping[str, UploadInfo] | None = None,
+                     volumes: Mapping[str, str | os.PathLike[str]] | None = None,
+                     secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (),
+                     gpus: int = 0, gpu_resource: str = "nvidia.com/gpu") -> SandboxPool:
         """Begins to keep `size` sandboxes started, for SandboxPool.acquire. One that has waited for
         `max_idle` seconds is replaced. The other options are those of `sandbox`."""
         given = SandboxOptions(
             namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
-            pod_patch=pod_patch)
+            pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
         image = complete(_image_builds.reference_of(self, IO(), image, namespace))
         return SandboxPool(self, image, size, max_idle, given)
 
+    def sandboxes(self, labels: str | Mapping[str, str] | None = None,
+                  namespace: str = "") -> builtins.list[SandboxInfo]:
+        """Returns the sandboxes that have these labels, or match this selector, in every state."""
+        return _sandbox_lifecycle.select(self, labels, namespace or self.namespace)
+
     def find_sandbox(self, name: str, namespace: str = "",
                      timeout: float | None = START_TIMEOUT) -> Sandbox:
-        """Returns an existing sandbox, and waits for one that is starting. Raises NotFoundError, or
-        SandboxEndedError with the cause."""
+        """Returns a running or stopped sandbox, and waits for one that is starting. Raises
+        NotFoundError, or SandboxEndedError with the cause."""
         return self._open_sandbox(complete(_sandbox_lifecycle.find(
             self, IO(), name, namespace or self.namespace, Deadline(timeout))))
 

@@ -41,7 +41,7 @@ def _make_classes() -> dict[int, type[SkiffError]]:
 BY_CODE = _make_classes()
 globals().update({cls.__name__: cls for cls in BY_CODE.values()})
 __all__ = ["SkiffError", *(cls.__name__ for cls in BY_CODE.values()), "ImageBuildError",
-           "SandboxEndedError"]
+           "SandboxEndedError", "SandboxStoppedError", "SessionLostError"]
 
 
 class ImageBuildError(globals()["ConflictError"]):
@@ -50,6 +50,15 @@ class ImageBuildError(globals()["ConflictError"]):
 
 class SandboxEndedError(globals()["ConflictError"]):
     """The sandbox has ended, with its files and commands. The message says why."""
+
+
+class SandboxStoppedError(globals()["ConflictError"]):
+    """The sandbox is stopped, and has its files. Its `resume` starts it again."""
+
+
+class SessionLostError(globals()["ConflictError"]):
+    """A session's interpreter has ended, with its variables. The code has not run, and the next
+    call starts a new interpreter."""
 
 
 def of(code: int, error: ctypes.c_void_p) -> SkiffError:

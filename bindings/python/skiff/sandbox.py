@@ -1,28 +1,35 @@
 """A sandbox is a pod for untrusted code that stays up between commands. See docs/sandboxes.md."""
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import io
+import json
 import mmap
 import os
+import reprlib
 import socket
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Union
 
-from . import _sandbox_lifecycle, errors
+from . import _sandbox_lifecycle, errors, sandbox_ports
 from ._arguments import number, text
 from ._backend import Object
 from ._io import IO, complete
-from ._library import lib, take
+from ._library import Deadline, lib, take
 from ._manifests import command_words
 from ._sandbox_library import SandboxHandle, milliseconds, options
+from ._sandbox_lifecycle import START_TIMEOUT
 from ._transfer import Readable, Transfer
 from .files import open_file
+from .network import Network, Refusals, network_json, refusals_of
 from .sandbox_commands import MAX_OUTPUT, Command, content
-from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo
+from .sandbox_ports import PortForward
+from .sandbox_results import BackgroundCommand, CommandExit, CommandResult, FileInfo, SandboxUsage
+from .sandbox_sessions import Session, SessionOptions
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing_extensions import Self, Unpack
 
     from .client import Client
 
@@ -54,15 +61,16 @@ class Sandbox:
     """From Client.sandbox or Client.find_sandbox. Any thread may call. Leaving a `with` block
     terminates the sandbox; dropping the object does not.
 
-    Once the sandbox has ended, calls raise SandboxEndedError. The errors of files, and of programs
-    that cannot start, are also FileNotFoundError, PermissionError, IsADirectoryError and so on. A
-    relative path starts at the working directory. `user` is "USER" or "USER:GROUP", by name or
+    Once the sandbox has ended, calls raise SandboxEndedError, and while it is stopped
+    SandboxStoppedError. The errors of files, and of programs that cannot start, are also
+    FileNotFoundError, PermissionError, IsADirectoryError and so on. A relative path starts at the
+    working directory, and "~" is the user's home. `user` is "USER" or "USER:GROUP", by name or
     number."""
 
     def __init__(self, client: Client, pod: Object, handle: SandboxHandle) -> None:
         self._client = client
         self._handle = handle
-        self._uid: str = pod["metadata"]["uid"]
+        self._id = _sandbox_lifecycle.id_of(pod)
         self.name: str = pod["metadata"]["name"]
         self.namespace: str = pod["metadata"]["namespace"]
 
@@ -80,7 +88,55 @@ class Sandbox:
         complete(self._terminate(IO()))
 
     async def _terminate(self, io: IO) -> None:
-        await _sandbox_lifecycle.terminate(self._client, io, self.name, self.namespace, self._uid)
+        for forward in sandbox_ports.forwards_of(self._id):
+            await io.call(forward.close)
+        await _sandbox_lifecycle.terminate(self._client, io, self.name, self.namespace, self._id)
+
+    def set_lifetime(self, seconds: float | None) -> None:
+        """Makes the sandbox end this long from now. None removes the limit."""
+        self._handle.call(lib.skiff_sandbox_set_lifetime, milliseconds(seconds))
+
+    def stop(self) -> None:
+        """Kills every process, stores the files in the cluster and gives up the node. The sandbox
+        keeps its name and labels until it is terminated. May be repeated."""
+        self._handle.call(lib.skiff_sandbox_stop)
+
+    def resume(self, timeout: float | None = START_TIMEOUT) -> None:
+        """Starts a stopped sandbox with its files and a new lifetime, and waits until it runs. It
+        does nothing to one that runs. One that cannot start stays stopped."""
+        complete(self._resume(IO(), Deadline(timeout)))
+
+    async def _resume(self, pool: IO, deadline: Deadline) -> None:
+        with contextlib.suppress(errors.TimeoutError):
+            return await pool.call(self._handle.call, lib.skiff_sandbox_resume, 0)
+        # This only waits; the second call reports the outcome.
+        with contextlib.suppress(errors.SkiffError):
+            await _sandbox_lifecycle.find(self._client, pool, self.name, self.namespace, deadline)
+        return await pool.call(self._handle.call, lib.skiff_sandbox_resume, 0)
+
+    def usage(self) -> SandboxUsage:
+        """Returns the CPU time so far, and the memory and disk that are in use now."""
+        used = self._handle.ask(lib.skiff_sandbox_usage)
+        return SandboxUsage(None if used["cpuMicros"] is None else used["cpuMicros"] / 1e6,
+                            used["memoryBytes"], used["diskBytes"])
+
+    def set_network(self, network: Network) -> None:
+        """Replaces the network rules, and ends the connections that they do not allow. A sandbox
+        that was created with network=False has no interface; create it with skiff.Allow()."""
+        self._handle.call(lib.skiff_sandbox_set_network, json.dumps(network_json(network)).encode())
+
+    def refusals(self) -> Refusals:
+        """Returns what the network rules have refused since the sandbox started or was resumed."""
+        return refusals_of(self._handle.ask(lib.skiff_sandbox_refusals))
+
+    def python(self, name: str = "default", **given: Unpack[SessionOptions]) -> Session:
+        """Opens the Python session of that name, and starts its interpreter unless that runs.
+        `program` ("python3"), `env`, `working_dir` and `user` apply to such a start."""
+        return Session(self._handle, "python", name, given)
+
+    def shell(self, name: str = "default", **given: Unpack[SessionOptions]) -> Session:
+        """As `python`, for a shell that keeps its directory and variables. `program` is "sh"."""
+        return Session(self._handle, "shell", name, given)
 
     def exec(self, command: str | Sequence[str], *, input: str | bytes | None = None,
              env: Mapping[str, str] | None = None, working_dir: str | None = None,
@@ -113,7 +169,8 @@ class Sandbox:
                           terminal=(80, 24) if terminal is True else terminal or None,
                           background=background)
         argv = (ctypes.c_char_p * (len(words) + 1))(*words, None)
-        return Command(self._handle.open(lib.skiff_sandbox_start, argv, encoded), self._handle)
+        return Command(self._handle.open(lib.skiff_sandbox_start, argv, encoded), self._handle,
+                       reprlib.repr(command))
 
     def commands(self) -> list[BackgroundCommand]:
         """Returns the background commands that run, and those of the last 64 that have ended."""
@@ -178,14 +235,15 @@ class Sandbox:
         self._handle.call(lib.skiff_sandbox_remove, _path(path), options(user=user))
 
     def copy_in(self, local_path: Path, path: Path, *, user: int | str | None = None) -> list[str]:
-        """Copies a file or a tree to exactly `path`. Returns the special files that it skipped."""
+        """Copies a file or a tree to exactly `path`; a file goes into a directory that `path`
+        names. Returns the special files that it skipped."""
         return list(self._handle.ask(lib.skiff_sandbox_copy_in, _path(local_path), _path(path),
                                      options(user=user)))
 
     def copy_out(self, path: Path, local_path: Path, *, user: int | str | None = None,
                  max_bytes: int | None = MAX_BYTES) -> list[str]:
-        """Copies a file or a tree to exactly `local_path`. Returns what it skipped: special files,
-        and links that could lead out of `local_path`."""
+        """Copies a file or a tree to `local_path`, as copy_in does. Returns what it skipped:
+        special files, and links that could lead out of `local_path`."""
         return list(self._handle.ask(lib.skiff_sandbox_copy_out, _path(path), _path(local_path),
                                      options(user=user, maxBytes=_limit(max_bytes))))
 
@@ -197,8 +255,16 @@ class Sandbox:
     def connect(self, port: int) -> socket.socket:
         """Returns a stream socket to a TCP port on the sandbox's loopback interface, also without a
         network. Raises ConnectionRefusedError if nothing listens there."""
-        if not 0 < port <= 0xffff:
-            raise errors.InvalidError(f"the port is {port}; it must be from 1 to 65535")
         fd = ctypes.c_int()
-        self._handle.call(lib.skiff_sandbox_connect, port, ctypes.byref(fd))
+        self._handle.call(lib.skiff_sandbox_connect, sandbox_ports.checked_port(port),
+                          ctypes.byref(fd))
         return socket.socket(fileno=fd.value)
+
+    def wait_for_port(self, port: int, timeout: float | None = 60) -> None:
+        """Waits until `connect` succeeds, and closes that connection."""
+        complete(sandbox_ports.wait_for_port(self._handle, IO(), port, Deadline(timeout)))
+
+    def forward(self, port: int, local_port: int = 0) -> PortForward:
+        """Relays a port of 127.0.0.1, by default any free one, to a TCP port of the sandbox. Any
+        HTTP or WebSocket client can use the result's `url`, also without a network."""
+        return PortForward(self._handle, self._id, port, local_port)

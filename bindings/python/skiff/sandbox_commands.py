@@ -6,6 +6,7 @@ import ctypes
 import os
 import select
 import socket
+import warnings
 import weakref
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Union
@@ -39,6 +40,16 @@ def _release(handle: Handle, connection: socket.socket, process: int) -> None:
     connection.close()
 
 
+def _warn_if_running(connection: socket.socket, process: int, command: str) -> None:
+    poll = select.poll()
+    if os.getpid() == process and connection.fileno() >= 0:
+        poll.register(connection, select.POLLRDHUP)
+        if not poll.poll(0):  # The sandbox hangs up once the command has ended.
+            warnings.warn(f"the handle of the sandbox command {command} was dropped, which kills "
+                          "the command: keep the handle, or pass background=True", RuntimeWarning,
+                          stacklevel=4)
+
+
 class EventStream(Reconnecting):
     """A command's events. After a broken session the library asks the cluster for the cause, which
     an event loop leaves to `reconnect`, on a thread."""
@@ -53,6 +64,14 @@ class EventStream(Reconnecting):
         self._at_end = False
         self._end: CommandExit | errors.SkiffError | None = None
         self.lost_bytes = 0
+
+    def warn_if_dropped(self, owner: object, command: str) -> None:
+        """Warns if `owner` is collected while the command runs and this stream is open."""
+        weakref.finalize(owner, self._check_dropped, command, os.getpid()).atexit = False
+
+    def _check_dropped(self, command: str, process: int) -> None:
+        if self._end is None:
+            _warn_if_running(self._socket, process, command)
 
     def fileno(self) -> int:
         return self._socket.fileno()
@@ -123,13 +142,16 @@ class EventStream(Reconnecting):
 
 class Command:
     """From Sandbox.start or Sandbox.attach. One thread at a time may read; any may write or signal.
-    Closing or dropping it kills the command and its descendants, unless it is in the background."""
+    Closing or dropping it kills the command and its descendants, unless it is in the background.
+    Dropping one that runs also emits a RuntimeWarning."""
 
-    def __init__(self, pointer: ctypes.c_void_p, keep: object) -> None:
+    def __init__(self, pointer: ctypes.c_void_p, keep: object, description: str = "") -> None:
         self.id: int = lib.skiff_command_id(pointer)  # 0 unless it is in the background.
         self._events = EventStream(pointer, keep)
         self._kept: dict[str, bytearray] = {"stdout": bytearray(), "stderr": bytearray()}
         self._truncated = False
+        if self.id == 0:
+            self._events.warn_if_dropped(self, description)
 
     def close(self) -> None:
         self._events.close()

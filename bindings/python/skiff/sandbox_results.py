@@ -52,3 +52,47 @@ class FileInfo:
     @property
     def is_dir(self) -> bool:
         return stat.S_ISDIR(self.mode)
+
+
+@dataclass
+class ErrorInfo:
+    """`name` is that of the exception's class, or "SessionLost"."""
+
+    name: str
+    message: str
+    traceback: str
+
+
+@dataclass
+class CellResult:
+    """What a session's `run` returns. A failure or a timeout is a result, not an exception."""
+
+    value: str | None  # The repr of the last expression, unless that is None.
+    stdout: bytes
+    stderr: bytes
+    error: ErrorInfo | None
+    figures: list[bytes]  # From matplotlib, as PNG files.
+    exit_code: int  # Of a shell's last command. For Python, 1 after an error.
+    timed_out: bool
+    state_lost: bool  # The interpreter has ended, and `error` says why.
+    truncated: bool
+
+
+@dataclass
+class SandboxInfo:
+    name: str
+    namespace: str
+    state: Literal["starting", "running", "stopped", "ended"]
+    detail: str  # What a starting sandbox waits for, or why one has ended.
+    image: str
+    labels: dict[str, str]
+    created: float  # Seconds since 1970.
+
+
+@dataclass
+class SandboxUsage:
+    """The first two are None where the host gives the sandbox no cgroup that counts them."""
+
+    cpu_seconds: float | None  # Since the sandbox started or was resumed.
+    memory_bytes: int | None  # The working set.
+    disk_bytes: int  # What counts against its `disk`.

@@ -21,6 +21,7 @@
 #include "node/volumes/sized_volume.h"
 #include "runtime/image/manifest.h"
 #include "runtime/image/tree_packer.h"
+#include "runtime/linux/head/session_protocol.h"
 
 namespace skiff::node {
 namespace {
@@ -177,7 +178,9 @@ absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) 
   const auto find = [&] { return request.runtime->FilesOf(request.pod_uid, request.container); };
   SKIFF_ASSIGN_OR_RETURN(const runtime::ContainerChanges files, find());
   SKIFF_ASSIGN_OR_RETURN(const std::string config, request.images->ReadConfig(files.image_id));
-  if (request.layer.empty()) {
+  if (request.layer == kExportChanges) {
+    SKIFF_RETURN_IF_ERROR(SendTree(files.changes_dir, {.keep_holes = true}, request, channel));
+  } else if (request.layer.empty()) {
     channel->Send(absl::StrCat(config.size(), "\n", config));
     SKIFF_RETURN_IF_ERROR(SendTree(files.changes_dir, {.limit_holes = true}, request, channel));
   } else {
@@ -192,7 +195,30 @@ absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) 
   return absl::FailedPreconditionError("it ended or restarted while its files were read");
 }
 
+std::string SessionFrameOf(char type, absl::string_view payload) {
+  std::string frame(1, type);
+  for (const int shift : {24, 16, 8, 0})
+    frame.push_back(static_cast<char>(payload.size() >> shift));
+  return frame.append(payload.data(), payload.size());
+}
+
 }  // namespace
+
+ProcessSink InSessionFrames(ProcessSink sink) {
+  ProcessSink framed;
+  const auto total = std::make_shared<size_t>(0);
+  framed.on_output = [send = sink.on_output, total](Output from, const std::string& data) {
+    *total += data.size();
+    send(from, SessionFrameOf(kFrameData, data));
+  };
+  framed.on_end = [sink = std::move(sink), total](const absl::StatusOr<int>& end) {
+    const std::string why = absl::StrCat(EIO, " ", end.status().message().substr(0, 4096));
+    sink.on_output(Output::kStdout, end.ok() ? SessionFrameOf(kFrameOk, absl::StrCat(*total))
+                                             : SessionFrameOf(kFrameFailure, why));
+    sink.on_end(0);
+  };
+  return framed;
+}
 
 absl::StatusOr<std::string> DescribeLoadedImages(const runtime::ImageStore& store) {
   using api::JsonValue;

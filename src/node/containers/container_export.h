@@ -23,6 +23,11 @@ namespace skiff::node {
 inline constexpr char kExportVolume[] = "volume";
 inline constexpr char kExportSizedVolume[] = "sized-volume";
 inline constexpr char kExportImages[] = "images";
+// As the `layer` of a container: only the tar of its changes, without the image's config.
+inline constexpr char kExportChanges[] = "changes";
+
+// Returns a sink that passes an export on to `sink` in the frames of kSandboxChangesWord.
+ProcessSink InSessionFrames(ProcessSink sink);
 
 // Returns the images that were not pulled, as the JSON array of a backup's images.json.
 absl::StatusOr<std::string> DescribeLoadedImages(const runtime::ImageStore& store);

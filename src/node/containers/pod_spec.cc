@@ -25,6 +25,7 @@
 #include "node/pods/pids_limit.h"
 #include "node/volumes/block_devices.h"
 #include "node/volumes/host_path_mounts.h"
+#include "node/volumes/missing_host_paths.h"
 #include "node/volumes/mounts.h"
 #include "node/volumes/pod_disk.h"
 #include "node/volumes/storage_references.h"
@@ -377,6 +378,7 @@ absl::StatusOr<runtime::ContainerSpec> MakeContainerSpec(const corev1::Pod& pod,
   out.keeps_image_volumes = (is_sandbox && !out.privileged) ||
                             api::PodAnnotation(pod, client::kKeepVolumesAnnotation) == "true";
   SKIFF_ASSIGN_OR_RETURN(out.scratch_dir, MakeScratchDir(pod, places, out.name, attempt));
+  SKIFF_RETURN_IF_ERROR(CheckHostPathsExist(pod, places));
   SKIFF_RETURN_IF_ERROR(AddMounts(pod, container, places, references, &out));
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Mount> files,
                          MakePodFiles(pod, container, places));

@@ -243,7 +243,7 @@ class TreePacker::State {
     archive_entry_set_size(entry.get(), info.st_size);
     left_bytes_ = file_bytes_ = info.st_size;
     extents_ = {{0, info.st_size}};
-    if (IsVolume()) FindExtents(fd.get(), entry.get());
+    if (IsVolume() || options_.keep_holes) FindExtents(fd.get(), entry.get());
     file_ = std::move(fd);
     return Write(entry);
   }

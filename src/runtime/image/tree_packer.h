@@ -25,6 +25,7 @@ struct PackOptions {
   };
   Source source = Source::kLayer;
   bool limit_holes = false;  // Rejects sparse files whose holes add up to more than 1 GiB.
+  bool keep_holes = false;   // Packs sparse files as such, as kVolume always does.
 };
 
 // Produces the tar piece by piece. A directory's first entry is "./".

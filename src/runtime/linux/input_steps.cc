@@ -1,9 +1,19 @@
 #include "runtime/linux/input_steps.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/sandbox_changes.h"
+#include "base/sandbox_words.h"
 #include "base/status.h"
+#include "base/unique_fd.h"
 #include "base/user_namespace.h"
+#include "runtime/image/layer.h"
+#include "runtime/image/layer_fetch.h"
 #include "runtime/linux/output_files.h"
 
 namespace skiff::runtime {
@@ -39,6 +49,24 @@ void AddFileSteps(const ContainerFiles& files, const std::string& prefix, const 
   }
   for (const std::string& path : files.outputs) script->Step({"input-parents", full(path)});
   script->Step({"input-end"});
+}
+
+bool IsResumedSandbox(const ContainerSpec& container) {
+  return IsSandboxInit(container.command) && !container.files.large.empty() &&
+         container.files.large.back().path == kSandboxChangesPath;
+}
+
+absl::Status RestoreSandboxChanges(const ContainerFiles& files, const std::string& attempt_dir) {
+  const std::string path = absl::StrCat(files.dir, "/", files.large.back().staged);
+  const std::string upper = attempt_dir + "/upper";
+  const UniqueFd tar(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!tar.valid()) return ErrnoStatus(errno, path);
+  if (mkdir(upper.c_str(), 0755) != 0 && errno != EEXIST) return ErrnoStatus(errno, upper);
+  const auto unpacked = UnpackLayer(ReadFrom(tar.get()), upper,
+                                    [&](int64_t) { return CheckDiskReserve(attempt_dir); });
+  if (unpacked.ok()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("cannot restore the sandbox's files: ", unpacked.status().message()));
 }
 
 }  // namespace
@@ -87,7 +115,13 @@ absl::Status PlaceImageInputs(const ContainerSpec& container, const ContainerPla
   }
   script->Step({"input-parents", cwd + "/"});
   if (!has_files) return absl::OkStatus();
-  AddFileSteps(container.files, cwd + "/", layers, script);
+  if (IsResumedSandbox(container)) {
+    // The inputs that were copied at the first start are among the changes, unless deleted.
+    SKIFF_RETURN_IF_ERROR(RestoreSandboxChanges(container.files, place.dir));
+    script->Step({"input-end"});
+  } else {
+    AddFileSteps(container.files, cwd + "/", layers, script);
+  }
   return RecordOutputRoot(container.files.dir,
                           {place.dir + "/upper", cwd, /*on_host=*/false, layers.dirs});
 }

@@ -96,6 +96,18 @@ absl::Status SetRunVolumeSource(absl::string_view text, corev1::VolumeSource* so
   return absl::OkStatus();
 }
 
+// Returns the source of a new volume that is mounted at `path`.
+corev1::VolumeSource* AddMountedVolume(const std::string& path, bool read_only,
+                                       corev1::PodSpec* pod) {
+  corev1::Volume* volume = pod->add_volumes();
+  volume->set_name(absl::StrCat("volume-", pod->volumes_size()));
+  corev1::VolumeMount* mount = pod->mutable_containers(0)->add_volume_mounts();
+  mount->set_name(volume->name());
+  mount->set_mount_path(path);
+  if (read_only) mount->set_read_only(true);
+  return volume->mutable_volume_source();
+}
+
 class RunPlanner {
  public:
   RunPlanner(const RunOptions& options, RunTarget target, const PlannedInputs& inputs)
@@ -112,7 +124,7 @@ class RunPlanner {
     SetLimits();
     SKIFF_RETURN_IF_ERROR(SetNetwork());
     SKIFF_RETURN_IF_ERROR(SetUser());
-    SKIFF_RETURN_IF_ERROR(AddVolumes());
+    SKIFF_RETURN_IF_ERROR(AddRunVolumes(options_.volumes, &Pod()));
     SKIFF_RETURN_IF_ERROR(AddOutputs());
     SKIFF_RETURN_IF_ERROR(AddInputs());
     SetStart();
@@ -189,29 +201,6 @@ class RunPlanner {
     }
     Main().mutable_security_context()->set_run_as_user(uid);
     Main().mutable_security_context()->set_run_as_group(gid);
-    return absl::OkStatus();
-  }
-
-  // Returns the source of a new volume that is mounted at `path`.
-  corev1::VolumeSource* AddVolume(const std::string& path, bool read_only) {
-    corev1::Volume* volume = Pod().add_volumes();
-    volume->set_name(absl::StrCat("volume-", Pod().volumes_size()));
-    corev1::VolumeMount* mount = Main().add_volume_mounts();
-    mount->set_name(volume->name());
-    mount->set_mount_path(path);
-    if (read_only) mount->set_read_only(true);
-    return volume->mutable_volume_source();
-  }
-
-  absl::Status AddVolumes() {
-    for (const auto& [path, text] : options_.volumes) {
-      if (!absl::StartsWith(path, "/")) {
-        return BadRun("the mount point ", api::JsonString(path), " is not an absolute path");
-      }
-      absl::string_view source = text;
-      const bool read_only = absl::ConsumeSuffix(&source, ":ro");
-      SKIFF_RETURN_IF_ERROR(SetRunVolumeSource(source, AddVolume(path, read_only)));
-    }
     return absl::OkStatus();
   }
 
@@ -345,7 +334,7 @@ class RunPlanner {
   // Any kubelet can mount the keys of a Secret as read-only files.
   void MountInputs(const std::vector<client::BundleEntry>& entries) {
     if (options_.workdir.empty() && !Main().working_dir().empty()) {
-      AddVolume(kDefaultRunDir, /*read_only=*/false)->mutable_empty_dir();
+      AddMountedVolume(kDefaultRunDir, /*read_only=*/false, &Pod())->mutable_empty_dir();
     }
     const std::string name = "run-input-" + Rng::FromSystem().Uuid();
     corev1::Volume* volume = Pod().add_volumes();
@@ -420,6 +409,19 @@ class RunPlanner {
 };
 
 }  // namespace
+
+absl::Status AddRunVolumes(const std::map<std::string, std::string>& volumes,
+                           corev1::PodSpec* pod) {
+  for (const auto& [path, text] : volumes) {
+    if (!absl::StartsWith(path, "/")) {
+      return BadRun("the mount point ", api::JsonString(path), " is not an absolute path");
+    }
+    absl::string_view source = text;
+    const bool read_only = absl::ConsumeSuffix(&source, ":ro");
+    SKIFF_RETURN_IF_ERROR(SetRunVolumeSource(source, AddMountedVolume(path, read_only, pod)));
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<std::string> CleanRunPath(absl::string_view what, const std::string& path) {
   const std::string subject = absl::StrCat(what, " ", api::JsonString(path.substr(0, 200)));

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "client/run_data.h"
+#include "k8s.io/api/core/v1/generated.pb.h"
 #include "skiff/cluster.h"
 
 namespace skiff::sdk {
@@ -56,6 +57,9 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, RunTarget target);
 
 // Removes "." and repeated slashes. A final slash stays, and the working directory itself is ".".
 absl::StatusOr<std::string> CleanRunPath(absl::string_view what, const std::string& path);
+
+// Adds RunOptions::volumes to a pod, and mounts them in its first container. kInvalidArgument.
+absl::Status AddRunVolumes(const std::map<std::string, std::string>& volumes, corev1::PodSpec* pod);
 
 inline constexpr char kBadRunPrefix[] = "cannot run a Job: ";
 

@@ -27,7 +27,7 @@ struct SandboxHost {
   bool connected = false;  // The cluster may be a Kubernetes other than Skiff.
 };
 
-std::shared_ptr<SandboxLink> LinkToSandbox(SandboxHost host, api::ObjectPtr pod);
+std::shared_ptr<SandboxLink> LinkToSandbox(SandboxHost host, const api::ObjectPtr& pod);
 
 // As Cluster::FindSandbox. The caller has entered the cluster.
 absl::StatusOr<std::unique_ptr<Sandbox>> OpenSandbox(SandboxHost host, const ObjectRef& pod,

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "base/status.h"
-#include "sdk/sandboxes/session_stream.h"
+#include "sdk/shim/session_stream.h"
 
 namespace skiff::sdk {
 namespace {

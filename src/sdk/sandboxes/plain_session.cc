@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/clock.h"
-#include "sdk/sandboxes/session_stream.h"
+#include "sdk/shim/session_stream.h"
 
 namespace skiff::sdk {
 namespace {

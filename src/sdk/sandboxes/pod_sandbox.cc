@@ -9,10 +9,18 @@
 #include "base/poll_for.h"
 #include "base/status.h"
 #include "http/client.h"
+#include "sdk/egress/egress_calls.h"
+#include "sdk/ports/loopback_forward.h"
+#include "sdk/ports/sandbox_ports.h"
 #include "sdk/sandboxes/plain_files.h"
+#include "sdk/sandboxes/sandbox_control.h"
+#include "sdk/sandboxes/sandbox_stop.h"
 #include "sdk/sandboxes/session_command.h"
 #include "sdk/sandboxes/session_files.h"
+#include "sdk/sandboxes/stopped_pod.h"
 #include "sdk/sandboxes/tree_copy.h"
+#include "sdk/sessions/interpreter_session.h"
+#include "sdk/waits/cluster_access.h"
 #include "sdk/waits/operation.h"
 
 namespace skiff::sdk {
@@ -21,8 +29,20 @@ namespace {
 // Shared with the commands, which may outlive the Sandbox.
 struct SandboxIdentity {
   std::string name;
-  std::string uid;
+  std::string name_space;
+  std::string id;  // See SandboxIdOf.
   std::shared_ptr<SandboxLink> link;
+
+  // A sandbox that is being stopped has no pod for a moment, and must not be taken for ended.
+  absl::StatusOr<corev1::Pod> GetPodAcrossStop() const {
+    absl::StatusOr<corev1::Pod> pod = link->GetPod();
+    if (!absl::IsNotFound(pod.status())) return pod;
+    const absl::Status asked = link->WithCluster([this](Cluster& cluster) {
+      FinishInterruptedStops(cluster, name_space);
+      return absl::OkStatus();
+    });
+    return asked.ok() ? link->GetPod() : pod;
+  }
 
   // Returns why the sandbox has ended, or else `failure`. A session ends before the kubelet has
   // reported the cause, and so the pod is read again for two seconds.
@@ -30,12 +50,18 @@ struct SandboxIdentity {
     if (absl::IsPermissionDenied(failure) || absl::IsResourceExhausted(failure)) return failure;
     const http::Cancellation sleeper;
     for (absl::Duration pause = absl::Milliseconds(4);; pause *= 2) {
-      const absl::StatusOr<corev1::Pod> pod = link->GetPod();
-      if (pod.ok() ? pod->metadata().uid() != uid : absl::IsNotFound(pod.status())) {
+      const absl::StatusOr<corev1::Pod> pod = GetPodAcrossStop();
+      if (pod.ok() ? SandboxIdOf(pod->metadata()) != id : absl::IsNotFound(pod.status())) {
         return SandboxEnded(absl::StrCat("sandbox ", name, " has ended: its pod was deleted"));
       }
       if (!pod.ok()) break;
-      if (absl::Status state = StateOfSandbox(*pod); absl::IsAborted(state)) return state;
+      absl::Status state = StateOfSandbox(*pod);
+      if (absl::IsAborted(state)) return state;
+      if (state.ok() && link->Follow(*pod)) {
+        return absl::UnavailableError(absl::StrCat(
+            "sandbox ", name,
+            " was stopped and has been resumed, without its processes; later calls reach it"));
+      }
       if (pause > absl::Milliseconds(1024)) break;
       sleeper.Sleep(pause);
     }
@@ -45,6 +71,17 @@ struct SandboxIdentity {
   absl::Status Explain(absl::Status status) const {
     if (IsSessionBroken(status)) return Diagnose(std::move(status));
     return Annotate(std::move(status), "sandbox " + name);
+  }
+
+  ObjectRef ref() const { return {"pods", name_space, name}; }
+
+  ShimAccess Shim() const {
+    return {[self = *this]() -> absl::StatusOr<SessionStream> {
+              absl::StatusOr<UniqueFd> socket = self.link->OpenSession();
+              if (!socket.ok()) return self.Diagnose(socket.status());
+              return SessionStream(*std::move(socket));
+            },
+            [self = *this](absl::Status status) { return self.Explain(std::move(status)); }};
   }
 };
 
@@ -95,7 +132,7 @@ class PodSandbox final : public Sandbox {
   explicit PodSandbox(SandboxIdentity identity) : identity_(std::move(identity)) {}
   ~PodSandbox() override { delete spare_.load(); }
 
-  absl::StatusOr<UniqueFd> OpenSession() {
+  absl::StatusOr<UniqueFd> OpenShimSession() {
     const std::unique_ptr<SpareSession> spare(spare_.exchange(nullptr));
     if (spare != nullptr && spare->IsUsable()) return std::move(spare->socket);
     return identity_.link->OpenSession();
@@ -217,14 +254,76 @@ class PodSandbox final : public Sandbox {
   }
 
   absl::StatusOr<int> Connect(uint16_t port) override {
-    if (port == 0) return absl::InvalidArgumentError("the port must be from 1 to 65535");
-    return InSession([port](SessionStream stream) -> absl::StatusOr<int> {
-      SKIFF_RETURN_IF_ERROR(stream.Send(SessionRequest("connect").Add("port", port)));
-      SKIFF_RETURN_IF_ERROR(
-          Annotate(stream.ReceiveOk().status(), absl::StrCat("cannot connect to port ", port)));
-      fcntl(stream.fd(), F_SETSIG, 0);  // It is the caller's now, also in a forked child.
-      return stream.Release().Release();
+    SKIFF_ASSIGN_OR_RETURN(UniqueFd socket, ConnectToSandboxPort(identity_.Shim(), port));
+    fcntl(socket.get(), F_SETSIG, 0);  // It is the caller's now, also in a forked child.
+    return socket.Release();
+  }
+
+  absl::Status WaitForPort(uint16_t port, absl::Duration timeout) override {
+    return AwaitSandboxPort(identity_.Shim(), port, timeout);
+  }
+
+  absl::StatusOr<std::unique_ptr<PortForward>> Forward(uint16_t port,
+                                                       uint16_t local_port) override {
+    SKIFF_RETURN_IF_ERROR(CheckSandboxPort(port));
+    SKIFF_RETURN_IF_ERROR(Stat("/", {}).status());  // A client would only see a reset.
+    return ForwardFromLoopback(
+        local_port, [shim = identity_.Shim(), port] { return ConnectToSandboxPort(shim, port); });
+  }
+
+  absl::StatusOr<std::unique_ptr<SandboxSession>> OpenSession(
+      const SessionOptions& options) override {
+    return OpenInterpreterSession(identity_.Shim(), options);
+  }
+
+  absl::Status SetLifetime(absl::Duration lifetime) override {
+    const absl::StatusOr<corev1::Pod> pod = identity_.link->GetPod();
+    if (!pod.ok()) return identity_.Diagnose(pod.status());
+    SKIFF_RETURN_IF_ERROR(identity_.Explain(CheckNewLifetime(*pod, lifetime, SystemClock().Now())));
+    return InSession([&](SessionStream stream) { return SetSandboxLifetime(stream, lifetime); });
+  }
+
+  absl::StatusOr<SandboxUsage> Usage() override {
+    return InSession([](SessionStream stream) { return ReadSandboxUsage(stream); });
+  }
+
+  absl::Status Stop() override {
+    return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
+      SKIFF_ASSIGN_OR_RETURN(const corev1::Pod pod,
+                             CurrentSandboxPod(cluster, identity_.ref(), identity_.id));
+      if (IsStoppedSandbox(pod)) return absl::OkStatus();
+      SKIFF_RETURN_IF_ERROR(StateOfSandbox(pod));
+      identity_.link->Follow(pod);
+      const absl::Status status = StopRunning(cluster, pod);
+      // Another handle may have been faster.
+      return ReasonOfSandboxError(status) == "SandboxStopped" ? absl::OkStatus() : status;
     });
+  }
+
+  absl::Status Resume(absl::Duration timeout) override {
+    return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
+      SKIFF_ASSIGN_OR_RETURN(const corev1::Pod pod,
+                             ResumeSandbox(cluster, identity_.ref(), identity_.id, timeout));
+      identity_.link->Follow(pod);
+      return absl::OkStatus();
+    });
+  }
+
+  absl::Status SetNetwork(const Egress& egress) override {
+    return WithPod([&](Objects& objects, const api::Object& pod) -> absl::Status {
+      SKIFF_RETURN_IF_ERROR(StateOfSandbox(pod.As<corev1::Pod>()));
+      return identity_.Explain(SetEgress(objects, pod, egress));
+    });
+  }
+
+  absl::StatusOr<Refusals> ListRefusals() override {
+    Refusals refusals;
+    SKIFF_RETURN_IF_ERROR(WithPod([&](Objects& objects, const api::Object& pod) -> absl::Status {
+      if (IsStoppedSandbox(pod.As<corev1::Pod>())) return StateOfSandbox(pod.As<corev1::Pod>());
+      SKIFF_ASSIGN_OR_RETURN(refusals, sdk::ListRefusals(objects, pod));
+      return absl::OkStatus();
+    }));
+    return refusals;
   }
 
   absl::StatusOr<std::string> Snapshot(const std::string& name) override {
@@ -244,7 +343,7 @@ class PodSandbox final : public Sandbox {
 
   template <typename Call>
   std::invoke_result_t<Call, SessionStream> InSession(Call call) {
-    absl::StatusOr<UniqueFd> socket = OpenSession();
+    absl::StatusOr<UniqueFd> socket = OpenShimSession();
     if (!socket.ok()) return identity_.Diagnose(socket.status());
     auto result = call(SessionStream(*std::move(socket)));
     if (!result.ok()) return identity_.Explain(StatusIn(result));
@@ -258,6 +357,35 @@ class PodSandbox final : public Sandbox {
                              SessionFiles::Open(std::move(stream), options.user));
       return call(files);
     });
+  }
+
+  absl::Status WithPod(absl::FunctionRef<absl::Status(Objects&, const api::Object&)> call) {
+    return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
+      SKIFF_ASSIGN_OR_RETURN(ClusterAccess* const access, ClusterAccess::Of(&cluster));
+      return access->UseObjects([&](Objects& objects) {
+        const absl::StatusOr<api::ObjectPtr> pod = objects.Get(identity_.ref());
+        if (pod.ok() && SandboxIdOf((*pod)->meta()) == identity_.id) return call(objects, **pod);
+        return identity_.Diagnose(pod.status());
+      });
+    });
+  }
+
+  // What can be checked comes before the processes are killed.
+  absl::Status StopRunning(Cluster& cluster, const corev1::Pod& pod) {
+    const std::string action = "cannot stop sandbox " + identity_.name;
+    if (identity_.link->IsPlain()) {
+      return absl::UnimplementedError(action + ": this cluster is not Skiff");
+    }
+    SKIFF_RETURN_IF_ERROR(Annotate(CheckSandboxCanStop(pod), action));
+    SKIFF_ASSIGN_OR_RETURN(ClusterAccess* const access, ClusterAccess::Of(&cluster));
+    SKIFF_RETURN_IF_ERROR(Annotate(access->Blobs().status(), action));
+    SKIFF_RETURN_IF_ERROR(Annotate(cluster.ListUploads(identity_.name_space).status(), action));
+    SKIFF_RETURN_IF_ERROR(InSession([](SessionStream stream) { return HaltSandbox(stream); }));
+    absl::StatusOr<UniqueFd> changes = identity_.link->OpenChanges();
+    if (!changes.ok()) return identity_.Diagnose(changes.status());
+    const absl::Status stored =
+        StoreAndStopSandbox(cluster, pod, SessionStream(*std::move(changes)));
+    return absl::IsUnavailable(stored) ? identity_.Diagnose(stored) : Annotate(stored, action);
   }
 
   absl::StatusOr<std::unique_ptr<SandboxCommand>> Follow(const SessionRequest& request,
@@ -277,7 +405,7 @@ class PodSandbox final : public Sandbox {
 }  // namespace
 
 absl::StatusOr<UniqueFd> OpenSessionOf(Sandbox& sandbox) {
-  return static_cast<PodSandbox&>(sandbox).OpenSession();
+  return static_cast<PodSandbox&>(sandbox).OpenShimSession();
 }
 
 void GiveSessionTo(Sandbox& sandbox, UniqueFd session) {
@@ -286,7 +414,8 @@ void GiveSessionTo(Sandbox& sandbox, UniqueFd session) {
 
 std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link) {
   return std::make_unique<PodSandbox>(
-      SandboxIdentity{pod.metadata().name(), pod.metadata().uid(), std::move(link)});
+      SandboxIdentity{pod.metadata().name(), pod.metadata().namespace_(),
+                      SandboxIdOf(pod.metadata()), std::move(link)});
 }
 
 }  // namespace skiff::sdk

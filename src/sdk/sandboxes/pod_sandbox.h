@@ -1,5 +1,5 @@
-// Sandbox for one pod, over any way to reach it: in this process, over HTTPS, or through a host
-// program's callbacks. Each call opens a session of its own.
+// Sandbox for one sandbox's pod, over any way to reach it: in this process, over HTTPS, or through
+// a host program's callbacks. Each call opens a session of its own.
 //
 // Threads: as Sandbox.
 #pragma once
@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "base/unique_fd.h"
 #include "sdk/objects/objects.h"
 #include "sdk/sandboxes/sandbox_pod.h"
@@ -27,6 +28,21 @@ class SandboxLink {
   virtual absl::Status DeletePod() = 0;
   // Returns whether sessions serve only foreground commands (plain_session.h).
   virtual bool IsPlain() const { return false; }
+
+  // Returns a stream socket on which the pod's changed files arrive (kSandboxChangesWord).
+  virtual absl::StatusOr<UniqueFd> OpenChanges() { return NoCluster(); }
+  // Calls `call` with the cluster, which has the rights of the handle's user.
+  virtual absl::Status WithCluster(absl::FunctionRef<absl::Status(Cluster&)> /*call*/) {
+    return NoCluster();
+  }
+  // Opens sessions in this running pod of the same sandbox from now on. Returns whether they were
+  // opened in another so far.
+  virtual bool Follow(const corev1::Pod& /*pod*/) { return false; }
+
+ private:
+  static absl::Status NoCluster() {
+    return absl::UnimplementedError("this handle has no access to its sandbox's cluster");
+  }
 };
 
 std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link);
@@ -35,9 +51,10 @@ std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<
 absl::StatusOr<UniqueFd> OpenSessionOf(Sandbox& sandbox);
 void GiveSessionTo(Sandbox& sandbox, UniqueFd session);
 
-// Waits while the sandbox is starting, and returns its pod once it runs.
-absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
-                                            absl::Duration timeout);
+// Waits while the sandbox is starting, and returns its pod once it runs or if it is stopped.
+// `cluster` has the caller's rights, and `objects` ends the wait when the cluster closes.
+absl::StatusOr<api::ObjectPtr> AwaitSandbox(Cluster& cluster, Objects& objects,
+                                            const ObjectRef& ref, absl::Duration timeout);
 
 // Creates a sandbox's pod through `objects`, and returns what `cluster` finds under its name. A
 // failure deletes the pod. `portable` is as in ManifestOfSandbox.

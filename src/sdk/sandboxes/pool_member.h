@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "sdk/sandboxes/session_stream.h"
+#include "sdk/shim/session_stream.h"
 #include "sdk/waits/cluster_access.h"
 #include "sdk/waits/operation.h"
 #include "skiff/sandbox.h"

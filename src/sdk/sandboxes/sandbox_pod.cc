@@ -1,5 +1,6 @@
 #include "sdk/sandboxes/sandbox_pod.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -9,15 +10,18 @@
 #include "api/codec.h"
 #include "api/container_annotations.h"
 #include "api/containers.h"
-#include "api/errors.h"
 #include "api/patch.h"
 #include "api/pod_isolation.h"
+#include "api/time.h"
+#include "base/sandbox_changes.h"
 #include "base/sandbox_words.h"
 #include "base/status.h"
 #include "runtime/linux/head/session_protocol.h"
+#include "sdk/egress/egress_options.h"
 #include "sdk/files/uploads.h"
 #include "sdk/jobs/run_plan.h"
 #include "sdk/sandboxes/plain_session.h"
+#include "sdk/shim/session_stream.h"
 
 namespace skiff::sdk {
 namespace {
@@ -34,7 +38,15 @@ absl::Status CheckSandboxOptions(const SandboxOptions& options, bool portable) {
   if (options.pids < 0 || options.pids == 1) {
     return absl::InvalidArgumentError("pids must be at least 2, or 0 for the node's limit");
   }
-  if (portable && options.strict && (!options.network || options.pids > 0)) {
+  if (options.gpus < 0) return absl::InvalidArgumentError("gpus must not be negative");
+  if (options.working_dir.starts_with('~')) {
+    return absl::InvalidArgumentError("the working directory must be an absolute path, without ~");
+  }
+  const Egress::Mode network = EffectiveEgress(options.network, options.egress).mode;
+  if (portable && network != Egress::Mode::kNone && network != Egress::Mode::kAll) {
+    return absl::UnimplementedError("this cluster is not Skiff, and would ignore network rules");
+  }
+  if (portable && options.strict && (network == Egress::Mode::kNone || options.pids > 0)) {
     return absl::UnimplementedError(
         "this cluster is not Skiff, and a pod there can neither switch its network off nor limit "
         "its PIDs; enforce those by a NetworkPolicy and the kubelet's podPidsLimit, and turn "
@@ -65,6 +77,28 @@ void SetSandboxResources(const SandboxOptions& options, corev1::ResourceRequirem
   set("memory", options.memory);
   set("ephemeral-storage", options.disk);
   if (!options.cpu.empty()) set("cpu", options.cpu);
+  if (options.gpus > 0) set(options.gpu_resource.c_str(), absl::StrCat(options.gpus));
+}
+
+absl::Status WithoutRunPrefix(const absl::Status& status) {
+  return {status.code(), absl::StripPrefix(status.message(), kBadRunPrefix)};
+}
+
+absl::Status SetSandboxVolumes(const SandboxOptions& options, corev1::Pod* pod) {
+  corev1::PodSpec* spec = pod->mutable_spec();
+  corev1::Container* container = spec->mutable_containers(0);
+  SKIFF_RETURN_IF_ERROR(WithoutRunPrefix(AddRunVolumes(options.volumes, spec)));
+  for (const auto& [path, source] : options.volumes) {
+    if (!source.starts_with('/')) continue;
+    (*pod->mutable_metadata()->mutable_annotations())[kExistingHostPathsAnnotation] = "true";
+  }
+  for (const std::string& name : options.secrets) {
+    container->add_env_from()->mutable_secret_ref()->mutable_local_object_reference()->set_name(
+        name);
+  }
+  for (const std::string& name : options.pull_secrets)
+    spec->add_image_pull_secrets()->set_name(name);
+  return absl::OkStatus();
 }
 
 // `lifetime` is in seconds, and 0 for none.
@@ -96,8 +130,10 @@ absl::Status SetSandboxFiles(const SandboxOptions& options, bool portable,
   std::vector<client::DataInput> inputs;
   for (const auto& [given, upload] : options.files) {
     const absl::StatusOr<std::string> path = CleanRunPath("the path", given);
-    if (!path.ok()) {
-      return absl::InvalidArgumentError(absl::StripPrefix(path.status().message(), kBadRunPrefix));
+    SKIFF_RETURN_IF_ERROR(WithoutRunPrefix(path.status()));
+    if (given.starts_with('~') || *path == kSandboxChangesPath) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the path ", api::JsonString(given), " is reserved or begins with ~"));
     }
     if (!upload.is_directory && (*path == "." || path->ends_with('/'))) {
       return absl::InvalidArgumentError(
@@ -125,8 +161,12 @@ absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, 
   SKIFF_RETURN_IF_ERROR(SetSandboxFiles(options, portable, meta));
   corev1::PodSpec* spec = pod.mutable_spec();
   if (!portable) {
+    SKIFF_RETURN_IF_ERROR(
+        ApplyEgress(EffectiveEgress(options.network, options.egress), meta, spec));
     auto& annotations = *meta->mutable_annotations();
-    if (!options.network) annotations[api::kPodNetworkAnnotation] = api::kNoNetwork;
+    if (absl::StrContains(options.pod_patch, R"("nodeName")")) {
+      annotations[kSandboxPinnedAnnotation] = "true";
+    }
     if (options.strict) annotations[api::kStrictAnnotation] = "true";
     if (options.pids > 0) annotations[api::kPidsLimitAnnotation] = absl::StrCat(options.pids);
     // The cluster's default may be `process`, which runs in the host's file system.
@@ -139,13 +179,15 @@ absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, 
   spec->set_enable_service_links(false);
   if (options.user_namespace) spec->set_host_users(false);
   const absl::Duration longest = absl::Seconds(INT32_MAX);
-  // The kubelet's deadline includes the image pull. It backs up the container's own.
+  // The kubelet's deadline includes the image pull. It backs up the image's `sleep`.
   if (options.lifetime + options.start_timeout < longest) {
-    spec->set_active_deadline_seconds(WholeSeconds(options.lifetime + options.start_timeout));
+    spec->set_active_deadline_seconds(
+        portable ? WholeSeconds(options.lifetime + options.start_timeout) : kNoSandboxDeadline);
   }
   SKIFF_RETURN_IF_ERROR(SetSandboxContainer(
       options, portable, options.lifetime < longest ? WholeSeconds(options.lifetime) : 0,
       spec->add_containers()));
+  SKIFF_RETURN_IF_ERROR(SetSandboxVolumes(options, &pod));
   std::string json;
   api::EncodeJson(pod, {.kind = "Pod", .api_version = "v1"}, &json);
   if (options.pod_patch.empty()) return json;
@@ -161,7 +203,7 @@ std::string WhyContainerEnded(const corev1::Pod& pod,
   if (command.size() == 2 && ended.exit_code() == expired) {
     // The sandbox of a pool has a second number there.
     return absl::StrCat("its lifetime of ", command[1].substr(0, command[1].find(',')),
-                        " seconds is over");
+                        " seconds is over, or the one that was set later");
   }
   if (!IsPlainSandbox(pod) && ended.exit_code() == kUnclaimedExitCode) {
     return "it was never acquired from its pool";
@@ -189,15 +231,37 @@ absl::StatusOr<std::string> ManifestOfSandbox(const SandboxOptions& options, boo
 }
 
 absl::Status SandboxEnded(const std::string& message) {
-  metav1::Status status;
-  status.set_status("Failure");
-  status.set_reason("SandboxEnded");
-  status.set_code(409);
-  const absl::Status packed = api::FromMetaStatus(status);
-  absl::Status out = absl::AbortedError(message);  // By its HTTP code it would be kAlreadyExists.
-  packed.ForEachPayload(
-      [&](absl::string_view url, const absl::Cord& payload) { out.SetPayload(url, payload); });
-  return out;
+  return AbortedBecause("SandboxEnded", message);
+}
+
+const std::string& SandboxIdOf(const metav1::ObjectMeta& pod) {
+  const auto id = pod.annotations().find(kSandboxIdAnnotation);
+  return id == pod.annotations().end() ? pod.uid() : id->second;
+}
+
+bool IsStoppedSandbox(const corev1::Pod& pod) {
+  return !pod.metadata().has_deletion_timestamp() &&
+         absl::c_any_of(pod.spec().scheduling_gates(),
+                        [](const auto& gate) { return gate.name() == kSandboxStoppedGate; });
+}
+
+SandboxInfo InfoOfSandbox(const corev1::Pod& pod) {
+  const metav1::ObjectMeta& meta = pod.metadata();
+  SandboxInfo info;
+  info.name = meta.name();
+  info.name_space = meta.namespace_();
+  info.labels.insert(meta.labels().begin(), meta.labels().end());
+  info.created = api::ToAbsl(meta.creation_timestamp());
+  info.image = api::PodAnnotation(pod, kSandboxImageAnnotation);
+  if (info.image.empty()) info.image = pod.spec().containers(0).image();
+  const absl::Status state = StateOfSandbox(pod);
+  if (state.ok() || IsStoppedSandbox(pod)) {
+    info.state = state.ok() ? SandboxInfo::State::kRunning : SandboxInfo::State::kStopped;
+    return info;
+  }
+  info.state = absl::IsAborted(state) ? SandboxInfo::State::kEnded : SandboxInfo::State::kStarting;
+  info.detail = std::string(state.message());
+  return info;
 }
 
 absl::Status StateOfSandbox(const corev1::Pod& pod) {
@@ -209,6 +273,10 @@ absl::Status StateOfSandbox(const corev1::Pod& pod) {
     return SandboxEnded(absl::StrCat("sandbox ", name, " has ended: ", why));
   };
   if (pod.metadata().has_deletion_timestamp()) return ended("its pod was deleted");
+  if (IsStoppedSandbox(pod)) {
+    return AbortedBecause("SandboxStopped",
+                          absl::StrCat("sandbox ", name, " is stopped: resume it"));
+  }
   const corev1::PodStatus& status = pod.status();
   const bool is_over = status.phase() == "Failed" || status.phase() == "Succeeded";
   if (is_over && !status.reason().empty()) return ended(status.reason() + ": " + status.message());

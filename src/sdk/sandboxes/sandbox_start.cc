@@ -4,6 +4,7 @@
 #include "base/status.h"
 #include "sdk/files/uploads.h"
 #include "sdk/sandboxes/pod_sandbox.h"
+#include "sdk/sandboxes/sandbox_stop.h"
 
 namespace skiff::sdk {
 namespace {
@@ -21,19 +22,23 @@ absl::StatusOr<SandboxOptions> WithCurrentUploads(Objects& objects, SandboxOptio
 
 }  // namespace
 
-absl::StatusOr<api::ObjectPtr> AwaitSandbox(Objects& objects, const ObjectRef& ref,
-                                            absl::Duration timeout) {
+absl::StatusOr<api::ObjectPtr> AwaitSandbox(Cluster& cluster, Objects& objects,
+                                            const ObjectRef& ref, absl::Duration timeout) {
   const auto has_settled = [](const api::Object& pod) {
     return !absl::IsUnavailable(StateOfSandbox(pod.As<corev1::Pod>()));
   };
-  const absl::Status waited = objects.WaitUntil(ref, has_settled, "the start", timeout);
+  absl::Status waited = objects.WaitUntil(ref, has_settled, "the start", timeout);
+  if (absl::IsNotFound(waited)) {
+    FinishInterruptedStops(cluster, ref.name_space);
+    waited = objects.WaitUntil(ref, has_settled, "the start", timeout);
+  }
   if (!absl::IsDeadlineExceeded(waited)) SKIFF_RETURN_IF_ERROR(waited);
   SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr pod, objects.Get(ref));
   const absl::Status state = StateOfSandbox(pod->As<corev1::Pod>());
   if (absl::IsUnavailable(state)) {
     return absl::DeadlineExceededError(absl::StrCat("timed out: ", state.message()));
   }
-  SKIFF_RETURN_IF_ERROR(state);
+  if (!IsStoppedSandbox(pod->As<corev1::Pod>())) SKIFF_RETURN_IF_ERROR(state);
   return pod;
 }
 

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
 #include "sdk/sandboxes/sandbox_pod.h"
+#include "sdk/sandboxes/sandbox_stop.h"
 
 namespace skiff::sdk {
 namespace {
@@ -26,6 +27,10 @@ class SandboxWait final : public Operation<std::string> {
     if (reported_) return Result::Done();
     SKIFF_RETURN_IF_ERROR(changes_->WatchStatus());
     absl::StatusOr<std::string> json = cluster_->Get(pod_);
+    if (absl::IsNotFound(json.status())) {
+      FinishInterruptedStops(*cluster_, pod_.name_space);
+      json = cluster_->Get(pod_);
+    }
     if (absl::IsNotFound(json.status()) && watch_ != nullptr) {
       return SandboxEnded(absl::StrCat("sandbox ", pod_.name, " has ended: its pod was deleted"));
     }
@@ -34,7 +39,7 @@ class SandboxWait final : public Operation<std::string> {
     SKIFF_RETURN_IF_ERROR(api::DecodeJson(*json, &pod));
     const absl::Status state = StateOfSandbox(pod);
     if (!absl::IsUnavailable(state)) {
-      SKIFF_RETURN_IF_ERROR(state);
+      if (!IsStoppedSandbox(pod)) SKIFF_RETURN_IF_ERROR(state);
       reported_ = true;
       return Result::Of(*std::move(json));
     }

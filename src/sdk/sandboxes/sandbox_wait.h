@@ -11,8 +11,8 @@
 
 namespace skiff::sdk {
 
-// The one item is the JSON of the pod, once the sandbox runs. The errors are those of
-// Cluster::FindSandbox. A sandbox that runs already needs no watch.
+// The one item is the JSON of the pod, once the sandbox runs or if it is stopped. The errors are
+// those of Cluster::FindSandbox. A sandbox that runs already needs no watch.
 std::unique_ptr<Operation<std::string>> WaitForSandbox(ClusterAccess* cluster, ObjectRef pod,
                                                        absl::Duration timeout);
 

@@ -7,7 +7,6 @@
 #include <csignal>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "base/clock.h"
@@ -184,13 +183,7 @@ absl::StatusOr<SessionRequest> RequestOfCommand(const CommandOptions& options) {
   if (options.terminal) {
     request.Add("tty", absl::StrCat(options.terminal->columns, " ", options.terminal->rows));
   }
-  for (const auto& [name, value] : options.env) {
-    if (name.empty() || absl::StrContains(name, '=')) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("\"", name, "\" is not the name of an environment variable"));
-    }
-    request.Add("env", absl::StrCat(name, "=", value));
-  }
+  SKIFF_RETURN_IF_ERROR(request.AddEnvironment(options.env));
   for (const std::string& word : options.command) request.Add("arg", word);
   SKIFF_RETURN_IF_ERROR(request.Check());
   return request;

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "sdk/sandboxes/session_stream.h"
+#include "sdk/shim/session_stream.h"
 #include "skiff/sandbox.h"
 
 namespace skiff::sdk {

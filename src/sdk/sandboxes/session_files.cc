@@ -138,8 +138,10 @@ absl::StatusOr<size_t> SessionFiles::ReadSome(const std::string& path, char* buf
 }
 
 absl::Status SessionFiles::WriteContent(const std::string& path, std::optional<uint32_t> mode,
-                                        absl::FunctionRef<absl::Status()> send) {
-  SKIFF_ASSIGN_OR_RETURN(const SessionRequest request, RequestWithMode("write", path, mode));
+                                        absl::FunctionRef<absl::Status()> send,
+                                        std::optional<int64_t> modified) {
+  SKIFF_ASSIGN_OR_RETURN(SessionRequest request, RequestWithMode("write", path, mode));
+  if (modified) request.Add("arg", *modified);
   SKIFF_RETURN_IF_ERROR(stream_.Send(request));
   SKIFF_RETURN_IF_ERROR(stream_.ReceiveOk().status());
   SKIFF_RETURN_IF_ERROR(send());
@@ -206,8 +208,17 @@ absl::Status SessionFiles::SendDescriptor(int fd) {
   return absl::OkStatus();
 }
 
-absl::Status SessionFiles::WriteFrom(const std::string& path, uint32_t mode, int fd) {
-  return AboutPath(WriteContent(path, mode, [&] { return SendDescriptor(fd); }), "write", path);
+absl::Status SessionFiles::WriteFrom(const std::string& path, uint32_t mode, int fd,
+                                     bool* was_opened) {
+  struct stat info {};
+  std::optional<int64_t> modified;
+  if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode)) modified = info.st_mtime;
+  *was_opened = false;
+  const auto send = [&] {
+    *was_opened = true;
+    return SendDescriptor(fd);
+  };
+  return AboutPath(WriteContent(path, mode, send, modified), "write", path);
 }
 
 absl::Status SessionFiles::MakeDirectory(const std::string& path, std::optional<uint32_t> mode) {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "sdk/sandboxes/session_stream.h"
+#include "sdk/shim/session_stream.h"
 #include "skiff/sandbox.h"
 
 namespace skiff::sdk {
@@ -31,8 +31,9 @@ class SessionFiles {
   absl::Status WriteStream(const std::string& path, std::optional<uint32_t> mode,
                            const ReadCallback& read);
   absl::Status Write(const std::string& path, std::optional<uint32_t> mode, absl::string_view data);
-  // Writes what can be read from `fd`.
-  absl::Status WriteFrom(const std::string& path, uint32_t mode, int fd);
+  // Writes what can be read from `fd`, with its modification time. `*was_opened` tells whether the
+  // file could be opened; if not, nothing was read and the session can still be used.
+  absl::Status WriteFrom(const std::string& path, uint32_t mode, int fd, bool* was_opened);
   absl::Status MakeDirectory(const std::string& path, std::optional<uint32_t> mode);
   absl::Status MakeLink(const std::string& path, const std::string& target);
   absl::Status Remove(const std::string& path);
@@ -44,7 +45,8 @@ class SessionFiles {
   absl::StatusOr<std::vector<FileInfo>> Call(const SessionRequest& request);
   absl::Status ReadContent(const std::string& path, int64_t* budget, Take take);
   absl::Status WriteContent(const std::string& path, std::optional<uint32_t> mode,
-                            absl::FunctionRef<absl::Status()> send);
+                            absl::FunctionRef<absl::Status()> send,
+                            std::optional<int64_t> modified = std::nullopt);
   absl::Status SendDescriptor(int fd);
   absl::Status SendPages(int fd, size_t size);
 

@@ -13,7 +13,7 @@
 #include "runtime/linux/descriptor_stream.h"
 #include "runtime/linux/head/session_protocol.h"
 #include "sdk/sandboxes/plain_session.h"
-#include "sdk/sandboxes/session_stream.h"
+#include "sdk/shim/session_stream.h"
 
 namespace skiff::sdk {
 
@@ -24,7 +24,17 @@ struct SessionRelay::Relayed {
   std::unique_ptr<ProcessStream> streams[2];
   bool node_ended = false;
   bool node_has_answered = false;
+  std::string early;    // What the node sent before the socket's stream was open.
   std::string failure;  // A frame that says why the node's stream ended without a session.
+
+  void Forward(Side from, std::string data) {
+    if (from == kNode) node_has_answered = true;
+    if (streams[1 - from] == nullptr) {
+      early += data;
+    } else if (!streams[1 - from]->Write(std::move(data))) {
+      streams[from]->PauseOutput(true);
+    }
+  }
 
   void EndSocket() {
     if (!failure.empty()) streams[kSocket]->Write(std::move(failure));
@@ -45,11 +55,9 @@ struct SessionRelay::RelayLoop {
       };
     };
     ProcessSink sink;
-    sink.on_output =
-        with([side](auto& self, ProcessStream& own, ProcessStream& other, Output, auto data) {
-          if (side == Relayed::kNode) self->node_has_answered = true;
-          if (!other.Write(std::move(data))) own.PauseOutput(true);
-        });
+    sink.on_output = [weak = std::weak_ptr(session), side](Output, std::string data) {
+      if (const Session self = weak.lock()) self->Forward(side, std::move(data));
+    };
     sink.on_drained = with([](auto&, auto&, ProcessStream& other) { other.PauseOutput(false); });
     sink.on_output_end = with([](auto&, auto&, ProcessStream& other) { other.CloseInput(); });
     // The socket's stream ends last, once the client has got everything and has closed its end.
@@ -83,6 +91,9 @@ struct SessionRelay::RelayLoop {
                       [this, session](absl::StatusOr<std::unique_ptr<ProcessStream>> stream) {
                         if (!stream.ok()) return Drop(session);
                         session->streams[Relayed::kSocket] = *std::move(stream);
+                        if (!session->early.empty()) {
+                          session->Forward(Relayed::kNode, std::exchange(session->early, ""));
+                        }
                         if (session->node_ended) session->EndSocket();
                       });
     return absl::OkStatus();
@@ -99,7 +110,8 @@ SessionRelay::SessionRelay() = default;
 SessionRelay::~SessionRelay() { Stop(); }
 
 absl::StatusOr<UniqueFd> SessionRelay::Open(client::NodeApi* node, const corev1::Pod& pod,
-                                            const std::string& container, bool plain) {
+                                            const std::string& container, bool plain,
+                                            const char* word) {
   RelayLoop* loop = nullptr;
   {
     const MutexLock lock(&mutex_);
@@ -110,7 +122,7 @@ absl::StatusOr<UniqueFd> SessionRelay::Open(client::NodeApi* node, const corev1:
   const auto theirs = std::make_shared<UniqueFd>();
   SKIFF_RETURN_IF_ERROR(MakeSessionSockets(&ours, theirs.get()));
   ProcessRequest request;
-  request.command = {kSandboxSessionWord, pod.metadata().uid()};
+  request.command = {word, pod.metadata().uid()};
   request.stdin = true;
   request.stderr = false;
   request.session_socket = theirs;

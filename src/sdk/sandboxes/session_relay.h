@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "api/types.h"
 #include "base/mutex.h"
+#include "base/sandbox_words.h"
 #include "base/unique_fd.h"
 #include "client/node_api.h"
 #include "k8s.io/api/core/v1/generated.pb.h"
@@ -23,9 +24,10 @@ class SessionRelay {
   ~SessionRelay();
 
   // Blocks until the session is open. With `plain`, the node is asked only for plain exec
-  // (plain_session.h).
+  // (plain_session.h). `word` is the reserved command.
   absl::StatusOr<UniqueFd> Open(client::NodeApi* node, const corev1::Pod& pod,
-                                const std::string& container, bool plain);
+                                const std::string& container, bool plain,
+                                const char* word = kSandboxSessionWord);
   // Ends the relayed sessions and joins the loop. No call of Open may be under way or follow.
   void Stop();
 

@@ -4,14 +4,17 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <set>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_split.h"
+#include "absl/strings/str_cat.h"
 #include "base/host_call.h"
 #include "base/rng.h"
 #include "base/status.h"
+#include "blobs/archive.h"
 
 namespace skiff::sdk {
 namespace {
@@ -31,43 +34,70 @@ std::string JoinCopyPath(const std::string& directory, const std::string& name) 
 // A directory stays writable for its owner, or its files could not be created.
 uint32_t CopiedMode(uint32_t mode) { return (mode & 0777) | (S_ISDIR(mode) ? 0700 : 0); }
 
+// As tar does, this replaces a file that it cannot write to: one that is read-only, another user's,
+// or a running program. The others are written in place, because they may be mount points.
+absl::Status CopyFileIn(SessionFiles& files, int fd, uint32_t mode, const std::string& path) {
+  bool was_opened = false;
+  absl::Status status = files.WriteFrom(path, CopiedMode(mode), fd, &was_opened);
+  const std::string reason = ReasonOfSandboxError(status);
+  if (was_opened || (reason != "EACCES" && reason != "EPERM" && reason != "ETXTBSY")) return status;
+  const absl::StatusOr<FileInfo> old = files.Stat(path);
+  if (!old.ok() || !S_ISREG(old->mode) || !files.Remove(path).ok()) return status;
+  return files.WriteFrom(path, CopiedMode(mode), fd, &was_opened);
+}
+
+absl::Status CopyEntryIn(SessionFiles& files, const std::string& local, const std::string& path,
+                         bool is_top, std::vector<std::string>* skipped);
+
+absl::Status CopyDirectoryIn(SessionFiles& files, const std::string& local, uint32_t mode,
+                             const std::string& path, std::vector<std::string>* skipped) {
+  SKIFF_RETURN_IF_ERROR(files.MakeDirectory(path, CopiedMode(mode)));
+  const absl::StatusOr<std::vector<FileInfo>> existing = files.List(path);
+  if (!absl::IsPermissionDenied(existing.status())) SKIFF_RETURN_IF_ERROR(existing.status());
+  std::set<std::string> links;
+  for (const FileInfo& entry : existing.value_or(std::vector<FileInfo>())) {
+    if (S_ISLNK(entry.mode)) links.insert(entry.name);
+  }
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(local, error), end; !error && entry != end;
+       entry.increment(error)) {
+    const std::string name = entry->path().filename();
+    const std::string target = JoinCopyPath(path, name);
+    // A file replaces a link instead of changing what that points to. A directory follows it.
+    if (links.contains(name) && std::filesystem::is_regular_file(entry->symlink_status(error))) {
+      SKIFF_RETURN_IF_ERROR(files.Remove(target));
+    }
+    SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, entry->path(), target, /*is_top=*/false, skipped));
+  }
+  return error ? LocalFileError(error.value(), "read", local) : absl::OkStatus();
+}
+
+bool NamesSandboxDirectory(SessionFiles& files, const std::string& path) {
+  return path.ends_with('/') || S_ISDIR(files.Stat(path).value_or(FileInfo()).mode);
+}
+
 absl::Status CopyEntryIn(SessionFiles& files, const std::string& local, const std::string& path,
                          bool is_top, std::vector<std::string>* skipped) {
   struct stat info {};
   if ((is_top ? stat(local.c_str(), &info) : lstat(local.c_str(), &info)) != 0) {
     return LocalFileError(errno, "read", local);
   }
-  std::error_code error;
-  if (S_ISDIR(info.st_mode)) {
-    SKIFF_RETURN_IF_ERROR(files.MakeDirectory(path, CopiedMode(info.st_mode)));
-    for (std::filesystem::directory_iterator entry(local, error), end; !error && entry != end;
-         entry.increment(error)) {
-      SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, entry->path(),
-                                        JoinCopyPath(path, entry->path().filename()),
-                                        /*is_top=*/false, skipped));
-    }
-  } else if (S_ISLNK(info.st_mode)) {
+  if (S_ISDIR(info.st_mode)) return CopyDirectoryIn(files, local, info.st_mode, path, skipped);
+  if (S_ISLNK(info.st_mode)) {
+    std::error_code error;
     const std::string target = std::filesystem::read_symlink(local, error);
-    if (!error) return files.MakeLink(path, target);
-  } else if (S_ISREG(info.st_mode) || is_top) {
-    const UniqueFd file(open(local.c_str(), O_RDONLY | O_CLOEXEC | (is_top ? 0 : O_NOFOLLOW)));
-    if (!file.valid()) return LocalFileError(errno, "read", local);
-    return files.WriteFrom(path, CopiedMode(info.st_mode), file.get());
-  } else {
+    return error ? LocalFileError(error.value(), "read", local) : files.MakeLink(path, target);
+  }
+  if (!S_ISREG(info.st_mode) && !is_top) {
     skipped->push_back(local);
+    return absl::OkStatus();
   }
-  return error ? LocalFileError(error.value(), "read", local) : absl::OkStatus();
-}
-
-// Whether a link in a directory `depth` levels below the top leads to something below the top. A
-// ".." after a name is refused, because that name may be a link itself.
-bool LinkStaysInside(const std::string& target, int depth) {
-  bool has_descended = false;
-  for (const absl::string_view part : absl::StrSplit(target, '/', absl::SkipEmpty())) {
-    if (part == ".." && (has_descended || --depth < 0)) return false;
-    has_descended = has_descended || (part != ".." && part != ".");
-  }
-  return !target.empty() && target[0] != '/';
+  const UniqueFd file(open(local.c_str(), O_RDONLY | O_CLOEXEC | (is_top ? 0 : O_NOFOLLOW)));
+  if (!file.valid()) return LocalFileError(errno, "read", local);
+  return CopyFileIn(files, file.get(), info.st_mode,
+                    is_top && NamesSandboxDirectory(files, path)
+                        ? JoinCopyPath(path, std::filesystem::path(local).filename())
+                        : path);
 }
 
 // Below the top, every local path is opened from its directory's descriptor, without following
@@ -97,12 +127,14 @@ class OutwardCopy {
     });
   }
 
-  absl::Status CopyFile(const std::string& path, uint32_t mode, const Destination& to) {
+  absl::Status CopyFile(const std::string& path, const FileInfo& info, const Destination& to) {
     const std::string temporary = absl::StrCat(".skiff-copy-", absl::Hex(names_.Next()));
     UniqueFd file(openat(to.directory, temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                         CopiedMode(mode)));
+                         CopiedMode(info.mode)));
     if (!file.valid()) return LocalFileError(errno, "create", to.shown);
     absl::Status status = Fill(path, file.get(), to.shown);
+    const timespec times[] = {{0, UTIME_OMIT}, absl::ToTimespec(info.modified)};
+    futimens(file.get(), times);  // Not every file system keeps times.
     if (status.ok() &&
         (close(file.Release()) != 0 ||
          renameat(to.directory, temporary.c_str(), to.directory, to.name.c_str()) != 0)) {
@@ -144,9 +176,9 @@ class OutwardCopy {
     if ((budget_ -= kBytesPerCopiedEntry) < 0) {
       return SandboxErrno(EFBIG, "cannot copy \"" + path + "\": the copy exceeds the size limit");
     }
-    if (S_ISREG(entry.mode)) return CopyFile(path, entry.mode, to);
+    if (S_ISREG(entry.mode)) return CopyFile(path, entry, to);
     if (S_ISDIR(entry.mode)) return CopyDirectory(path, entry.mode, to, depth + 1);
-    if (!S_ISLNK(entry.mode) || !LinkStaysInside(entry.link_target, depth)) {
+    if (!S_ISLNK(entry.mode) || !blobs::LinkStaysInside(entry.link_target, depth + 1)) {
       skipped_.push_back(path);
     } else if ((unlinkat(to.directory, name.c_str(), 0) != 0 && errno != ENOENT) ||
                symlinkat(entry.link_target.c_str(), to.directory, name.c_str()) != 0) {
@@ -161,9 +193,12 @@ class OutwardCopy {
   std::vector<std::string> skipped_;
 };
 
-absl::Status CopyTopFile(OutwardCopy& copy, const std::string& path, uint32_t mode,
-                         const std::string& local) {
+absl::Status CopyTopFile(OutwardCopy& copy, const std::string& path, const FileInfo& source,
+                         std::string local) {
   struct stat info {};
+  if (local.ends_with('/') || (stat(local.c_str(), &info) == 0 && S_ISDIR(info.st_mode))) {
+    local = JoinCopyPath(local, std::filesystem::path(path).filename());
+  }
   if (stat(local.c_str(), &info) == 0 && !S_ISREG(info.st_mode)) {
     // A device or a pipe, such as /dev/stdout, must not be replaced.
     const UniqueFd file(open(local.c_str(), O_WRONLY | O_CLOEXEC));
@@ -173,32 +208,38 @@ absl::Status CopyTopFile(OutwardCopy& copy, const std::string& path, uint32_t mo
   const std::filesystem::path full = std::filesystem::path(".") / local;
   const UniqueFd parent(open(full.parent_path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!parent.valid()) return LocalFileError(errno, "create", local);
-  return copy.CopyFile(path, mode, {parent.get(), full.filename(), local});
+  return copy.CopyFile(path, source, {parent.get(), full.filename(), local});
 }
 
-absl::Status CheckLocalPath(const std::string& local) {
-  if (!local.empty() && !absl::StrContains(local, '\0')) return absl::OkStatus();
-  return absl::InvalidArgumentError("the local path is empty or has a zero byte");
+// Returns the path with the home directory in place of a leading "~".
+absl::StatusOr<std::string> ExpandLocalPath(const std::string& local) {
+  if (local.empty() || absl::StrContains(local, '\0')) {
+    return absl::InvalidArgumentError("the local path is empty or has a zero byte");
+  }
+  if (local != "~" && !local.starts_with("~/")) return local;
+  const char* const home = std::getenv("HOME");
+  if (home != nullptr && *home != '\0') return absl::StrCat(home, local.substr(1));
+  return absl::InvalidArgumentError("the local path begins with ~, and HOME is not set");
 }
 
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> CopyTreeIn(SessionFiles& files, const std::string& local,
                                                     const std::string& path) {
-  SKIFF_RETURN_IF_ERROR(CheckLocalPath(local));
+  SKIFF_ASSIGN_OR_RETURN(const std::string full, ExpandLocalPath(local));
   std::vector<std::string> skipped;
-  SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, local, path, /*is_top=*/true, &skipped));
+  SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, full, path, /*is_top=*/true, &skipped));
   return skipped;
 }
 
 absl::StatusOr<std::vector<std::string>> CopyTreeOut(SessionFiles& files, const std::string& path,
                                                      const std::string& local, int64_t max_bytes) {
-  SKIFF_RETURN_IF_ERROR(CheckLocalPath(local));
+  SKIFF_ASSIGN_OR_RETURN(const std::string full, ExpandLocalPath(local));
   SKIFF_ASSIGN_OR_RETURN(const FileInfo top, files.Stat(path));
   OutwardCopy copy(&files, max_bytes);
   SKIFF_RETURN_IF_ERROR(S_ISDIR(top.mode)
-                            ? copy.CopyDirectory(path, top.mode, {AT_FDCWD, local, local}, 0)
-                            : CopyTopFile(copy, path, top.mode, local));
+                            ? copy.CopyDirectory(path, top.mode, {AT_FDCWD, full, full}, 0)
+                            : CopyTopFile(copy, path, top, full));
   return copy.TakeSkipped();
 }
 

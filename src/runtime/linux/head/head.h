@@ -43,6 +43,8 @@ const char* run_script(int file);
 
 /* Executes one step, with one word or with none if `word` is NULL. Returns NULL, or what failed. */
 const char* run_step(const char* op, char* word);
+/* Returns a variable of the program that the script is about to execute, or NULL. */
+const char* env_value(const char* name);
 
 /* Sees each step of a script first (session.c). Returns 1 if the step needs nothing more. */
 int session_step(char** words, int count);

@@ -606,7 +606,7 @@ static int do_setenv(char* word) {
   return do_env(word);
 }
 
-static const char* env_value(const char* name) {
+const char* env_value(const char* name) {
   size_t size = strlen(name);
   for (int i = 0; i < env_count; ++i) {
     if (strncmp(env_words[i], name, size) == 0 && env_words[i][size] == '=') {

@@ -55,10 +55,21 @@ int parse_start_error(const char* text, const char** why) {
   return EAGAIN;
 }
 
-int call_command(const char* commands_dir, long id, const char* text, int fd) {
+struct sockaddr_un command_address(const char* commands_dir, const char* name, long id) {
   struct sockaddr_un address = {.sun_family = AF_UNIX};
+  int size =
+      *name == '\0'
+          ? snprintf(address.sun_path, sizeof address.sun_path, "%s/%ld", commands_dir, id)
+          : snprintf(address.sun_path, sizeof address.sun_path, "%s/@%s", commands_dir, name);
+  if (strchr(name, '/') != NULL || size >= (int)sizeof address.sun_path) {
+    errno = EINVAL;
+    end_session("the command's name");
+  }
+  return address;
+}
+
+int call_command(struct sockaddr_un address, const char* text, int fd) {
   struct timeval limit = {.tv_sec = 10};
-  snprintf(address.sun_path, sizeof address.sun_path, "%s/%ld", commands_dir, id);
   int peer = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
   if (peer < 0) return -1;
   setsockopt(peer, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
@@ -77,7 +88,7 @@ static _Noreturn void list_commands(const char* commands_dir) {
   if (sockets == NULL && errno != ENOENT) end_session("list the commands");
   for (struct dirent* each; sockets != NULL && (each = readdir(sockets)) != NULL;) {
     long id = atol(each->d_name);
-    int peer = id > 0 ? call_command(commands_dir, id, "describe", -1) : -1;
+    int peer = id > 0 ? call_command(command_address(commands_dir, "", id), "describe", -1) : -1;
     if (peer < 0) continue;
     ssize_t size = recv(peer, entry, sizeof entry, 0);
     if (size < 0 && errno == EAGAIN) {
@@ -91,9 +102,11 @@ static _Noreturn void list_commands(const char* commands_dir) {
 }
 
 /* The command's own process takes over the client's socket. */
-static _Noreturn void attach_command(const char* commands_dir, long id) {
+static _Noreturn void attach_command(const char* commands_dir) {
   char answer[8] = "";
-  int peer = call_command(commands_dir, id, "attach", kClient);
+  int peer = call_command(
+      command_address(commands_dir, value_of(&request, "name"), atol(value_of(&request, "id"))),
+      "attach", kClient);
   if (peer < 0 || recv(peer, answer, sizeof answer - 1, 0) <= 0) {
     send_failure(ESRCH, "there is no such background command", 0);
   } else if (strcmp(answer, "ok") != 0) {
@@ -139,7 +152,10 @@ static void begin_session(char** w) {
   }
   const char* op = value_of(&request, "op");
   if (strcmp(op, "list") == 0) list_commands(place.commands_dir);
-  if (strcmp(op, "attach") == 0) attach_command(place.commands_dir, atol(value_of(&request, "id")));
+  if (strcmp(op, "attach") == 0) attach_command(place.commands_dir);
+  if (strcmp(op, "lifetime") == 0) set_lifetime(&place, atoll(value_of(&request, "timeout")));
+  if (strcmp(op, "usage") == 0) report_usage(&place);
+  if (strcmp(op, "halt") == 0) halt_sandbox();
   if (strcmp(op, "connect") == 0) serve_port(atoi(value_of(&request, "port")));
   if (strcmp(op, "exec") == 0) {
     command_group = supervise_command(&place, &request);
@@ -203,7 +219,9 @@ static _Noreturn void run_in_container(void) {
     close_range(kReport, ~0U, 0);
     serve_files();
   }
-  if (*value_of(&request, "cwd") != '\0') run_or_fail("cd", value_of(&request, "cwd"));
+  char* cwd = expand_home(value_of(&request, "cwd"));
+  if (cwd == NULL) fail_to_start(errno, "the working directory's path is too long");
+  if (*cwd != '\0') run_or_fail("cd", cwd);
   if (*value_of(&request, "tty") != '\0') open_sized_terminal(value_of(&request, "tty"));
   for (char* word = NULL; (word = next_value(&request, "env", word)) != NULL;) {
     run_or_fail("setenv", word);

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stddef.h>
 #include <sys/types.h>
+#include <sys/un.h>
 
 #include "head.h"
 #include "session_protocol.h"
@@ -65,9 +66,12 @@ int open_regular(const char* path, int flags, mode_t mode);
 pid_t fork_keeper(const int streams[3], int* channel);
 /* Splits a keeper's message "err WHY" into an errno, which is returned, and `why`. */
 int parse_start_error(const char* text, const char** why);
-/* Connects to a background command and sends it `text`, with `fd` unless that is -1. Returns the
- * connection, or -1. */
-int call_command(const char* commands_dir, long id, const char* text, int fd);
+/* Returns the address of the shared command `name`, or if that is empty of the background command
+ * `id`. Exits if the name is not valid. */
+struct sockaddr_un command_address(const char* commands_dir, const char* name, long id);
+/* Connects to a command and sends it `text`, with `fd` unless that is -1. Returns the connection,
+ * or -1. */
+int call_command(struct sockaddr_un address, const char* text, int fd);
 
 /* Runs the request "exec" and exits. Returns only in the keeper, with the command's cgroup. */
 char* supervise_command(const struct session_place* place, const struct request* request);
@@ -84,6 +88,14 @@ _Noreturn void serve_files(void);
 /* Serves the request "connect", and exits. */
 _Noreturn void serve_port(int port);
 
+/* Serve the requests "lifetime", "usage" and "halt", and exit. */
+_Noreturn void set_lifetime(const struct session_place* place, long long millis);
+_Noreturn void report_usage(const struct session_place* place);
+_Noreturn void halt_sandbox(void);
+
+/* Replaces "~" or "~USER" at the beginning of a path, as a shell does. The result is valid until
+ * the next call. NULL and errno: it is too long. */
+char* expand_home(const char* path);
 /* Changes to "USER" or "USER:GROUP", by name or number. Returns "HOME=DIR", or NULL and errno:
  * ESRCH if the container has no such name. */
 char* switch_user(const char* user);

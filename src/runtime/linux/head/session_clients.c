@@ -30,6 +30,8 @@ struct client {
   int leaving;        /* `out` holds its last frame. */
   struct chunk* next; /* NULL when it has caught up. */
   size_t lost;        /* Output that was dropped before it got there. */
+  long ticket;        /* Its place in the queue for a turn; 0 if it does not wait. */
+  int owed_turn;      /* It has the turn, and has not been told. */
   size_t unacknowledged;
   size_t in_size;
   size_t out_size;
@@ -50,6 +52,11 @@ static char* input;
 static size_t input_size;
 static size_t input_taken;
 static int input_ended;
+static int has_turns;
+static long last_ticket;
+static struct client* holder; /* Of the turn. */
+
+static int is_served(const struct client* c) { return !has_turns || c == holder; }
 
 int add_client(int fd) {
   for (int i = 0; i < kMaxClients; ++i) {
@@ -57,8 +64,8 @@ int add_client(int fd) {
     struct client* c = clients[i] = calloc(1, sizeof *c);
     if (c == NULL) return -1;
     c->fd = fd;
-    c->next = oldest;
-    c->lost = dropped_bytes;
+    c->next = has_turns ? NULL : oldest;
+    c->lost = has_turns ? 0 : dropped_bytes;
     return 0;
   }
   return -1;
@@ -68,8 +75,29 @@ static void drop_client(int i) {
   /* Not close() alone: the keeper may still hold a copy. */
   shutdown(clients[i]->fd, SHUT_RDWR);
   close(clients[i]->fd);
+  if (holder == clients[i]) holder = NULL;
   free(clients[i]);
   clients[i] = NULL;
+}
+
+void take_turns(void) { has_turns = 1; }
+
+int pass_turn(void) {
+  if (holder != NULL) return 1;
+  for (int i = 0; i < kMaxClients; ++i) {
+    if (clients[i] == NULL || clients[i]->ticket == 0) continue;
+    if (holder == NULL || clients[i]->ticket < holder->ticket) holder = clients[i];
+  }
+  if (holder == NULL) return 0;
+  holder->ticket = 0;
+  holder->owed_turn = 1;
+  return 1;
+}
+
+void drop_waiting_clients(void) {
+  for (int i = 0; i < kMaxClients; ++i) {
+    if (clients[i] != NULL && clients[i] != holder) drop_client(i);
+  }
 }
 
 int count_clients(void) {
@@ -114,7 +142,8 @@ void append_output(int type, const char* bytes, size_t size, size_t kept_bytes) 
   newest = chunk;
   held_bytes += sizeof *chunk + size;
   for (int i = 0; i < kMaxClients; ++i) {
-    if (clients[i] != NULL && clients[i]->next == NULL) clients[i]->next = chunk;
+    struct client* c = clients[i];
+    if (c != NULL && c->next == NULL && is_served(c)) c->next = chunk;
   }
   while (held_bytes > kept_bytes && oldest != newest) drop_oldest();
 }
@@ -150,6 +179,9 @@ static int put_next_frame(struct client* c) {
     put_frame(c, first_type, first_text, strlen(first_text));
     c->greeted = 1;
     c->leaving = first_type == kFrameFailure;
+  } else if (c->owed_turn) {
+    put_frame(c, kFrameTurn, "", 0);
+    c->owed_turn = 0;
   } else if (c->unacknowledged > 0 && input_size == 0) {
     put_count(c, kFrameCredit, &c->unacknowledged);
   } else if (c->lost > 0) {
@@ -157,7 +189,7 @@ static int put_next_frame(struct client* c) {
   } else if (c->next != NULL) {
     put_frame(c, c->next->type, c->next->bytes, c->next->size);
     c->next = c->next->next;
-  } else if (last_text[0] != '\0') {
+  } else if (last_text[0] != '\0' && is_served(c)) {
     put_frame(c, kFrameExit, last_text, strlen(last_text));
     c->leaving = 1;
   } else {
@@ -198,6 +230,13 @@ static int queue_input(struct client* c, const char* bytes, size_t size) {
   return 0;
 }
 
+static void end_input(struct client* c) {
+  input_ended |= !has_turns;
+  if (c != holder) return;
+  holder = NULL;
+  c->next = NULL;
+}
+
 static int read_client(struct client* c, void (*control)(int, const char*)) {
   ssize_t n = recv(c->fd, c->in + c->in_size, sizeof c->in - c->in_size, MSG_DONTWAIT);
   if (n <= 0) return n < 0 && errno == EAGAIN ? 0 : -1;
@@ -208,9 +247,11 @@ static int read_client(struct client* c, void (*control)(int, const char*)) {
     if (size > kMaxPayloadBytes) return -1;
     if (c->in_size < kFrameHeaderBytes + size) break;
     if (c->in[0] == kFrameData) {
-      if (queue_input(c, payload, size) != 0) return -1;
+      if (!is_served(c) || queue_input(c, payload, size) != 0) return -1;
+    } else if (c->in[0] == kFrameTurn) {
+      c->ticket = ++last_ticket;
     } else if (c->in[0] == kFrameDataEnd) {
-      input_ended = 1;
+      end_input(c);
     } else {
       char text[32] = "";
       memcpy(text, payload, size < sizeof text ? size : sizeof text - 1);

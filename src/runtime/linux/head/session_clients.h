@@ -14,6 +14,13 @@ int count_clients(void);
 /* Whether every client has taken all output. */
 int clients_caught_up(void);
 
+/* From now on, clients take turns as session_protocol.h describes for a shared command. */
+void take_turns(void);
+/* Gives a free turn to the client that has waited longest. Returns whether a client has it. */
+int pass_turn(void);
+/* Disconnects the clients that do not have the turn. */
+void drop_waiting_clients(void);
+
 /* Clients get nothing before the first frame, and are disconnected after the last. A failure is the
  * only frame that they get. */
 void set_first_frame(int type, const char* text);

@@ -11,11 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
+#include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -29,7 +31,8 @@ enum {
    * and then only what a pipe can hold is still read. */
   kDrainMillis = 100,
   kDrainBytes = 1 << 20,
-  kKillWaitMillis = 5000
+  kKillWaitMillis = 5000,
+  kTerminalEndMillis = 50 /* How often a terminal whose input has ended is checked. */
 };
 
 /* NOLINTNEXTLINE(readability-identifier-naming): the shim follows the naming of C. */
@@ -50,7 +53,9 @@ static int input = -1;
 static int terminal = -1;
 static struct output outputs[2] = {{.fd = -1, .type = kFrameData},
                                    {.fd = -1, .type = kFrameErrorData}};
-static long id; /* 0 for a foreground command. */
+static long id;    /* 0 for a foreground command. */
+static int shared; /* It has a name, and `id` only tells it from others of that name. */
+static long long next_terminal_end; /* 0 until the input of a terminal has ended. */
 static int listener = -1;
 static struct sockaddr_un address = {.sun_family = AF_UNIX};
 static long long deadline;  /* 0 if there is none. */
@@ -120,24 +125,61 @@ static _Noreturn void refuse(const char* what) {
   leave();
 }
 
-/* The size of the file "counter" is the last ID. O_APPEND makes each offset unique. */
-static void register_background(void) {
+static int open_counter(void) {
   char path[sizeof address.sun_path];
   mkdir(place->commands_dir, 0700);
   snprintf(path, sizeof path, "%s/counter", place->commands_dir);
   int counter = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  if (counter < 0 || write_exactly(counter, "+", 1) != 0) refuse("record the command");
-  id = lseek(counter, 0, SEEK_CUR);
-  close(counter);
-  snprintf(address.sun_path, sizeof address.sun_path, "%s/%ld", place->commands_dir, id);
-  listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (listener < 0 || bind(listener, (struct sockaddr*)&address, sizeof address) != 0 ||
-      listen(listener, 64) != 0) {
+  if (counter < 0) refuse("record the command");
+  return counter;
+}
+
+static void listen_for_calls(void) {
+  int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0 || bind(fd, (struct sockaddr*)&address, sizeof address) != 0) {
     refuse("record the command");
   }
-  int old = call_command(place->commands_dir, id - kKeptCommands, "expire", -1);
+  listener = fd;
+  if (listen(listener, 64) != 0) refuse("record the command");
+}
+
+/* The size of the file "counter" is the last ID. O_APPEND makes each offset unique. */
+static void register_background(void) {
+  int counter = open_counter();
+  if (write_exactly(counter, "+", 1) != 0) refuse("record the command");
+  id = lseek(counter, 0, SEEK_CUR);
+  close(counter);
+  address = command_address(place->commands_dir, "", id);
+  listen_for_calls();
+  int old =
+      call_command(command_address(place->commands_dir, "", id - kKeptCommands), "expire", -1);
   close_fd(&old);
 }
+
+/* A supervisor that was killed has left its socket. The lock lets only one successor replace it. */
+static void register_shared(void) {
+  int lock = open_counter();
+  if (flock(lock, LOCK_EX) != 0) refuse("record the command");
+  int running = call_command(address, "probe", -1);
+  if (running < 0 && errno == ECONNREFUSED) unlink(address.sun_path);
+  close_fd(&running);
+  listen_for_calls();
+  close(lock);
+  shared = 1;
+  id = (long)now_millis();
+  take_turns();
+}
+
+/* A shared command that has ended keeps its name until a client is about to learn of the end. */
+static void serve_turns(void) {
+  if (!shared || !pass_turn() || !finished || listener < 0) return;
+  unlink(address.sun_path);
+  close_fd(&listener);
+  drop_waiting_clients();
+  expired = 1;
+}
+
+static int keeps_output(void) { return id != 0 && !shared; }
 
 static void describe(int peer) {
   char entry[4096];
@@ -229,14 +271,35 @@ static void feed_input(void) {
   if (input < 0 || (n >= 0 && (!ended || (size_t)n < size))) return;
   /* A terminal has no end of input, only the character for it. */
   if (terminal >= 0 && write(input, "\x04", 1) < 0 && errno == EAGAIN) return;
+  if (terminal >= 0) next_terminal_end = now_millis() + kTerminalEndMillis;
   close_fd(&input);
+}
+
+/* Ctrl-D ends only one read, only at the start of a line, and is lost if the program leaves the
+ * canonical mode before it reads. So it is repeated whenever the terminal has nothing to read. In
+ * raw mode it is an ordinary byte, and is sent only once. */
+static void repeat_terminal_end(void) {
+  static int sent_in_raw_mode;
+  struct termios mode;
+  if (next_terminal_end == 0 || exited_at != 0 || now_millis() < next_terminal_end) return;
+  next_terminal_end = now_millis() + kTerminalEndMillis;
+  struct pollfd peer = {.fd = ioctl(terminal, TIOCGPTPEER, O_RDONLY | O_NOCTTY | O_CLOEXEC),
+                        .events = POLLIN};
+  if (peer.fd >= 0 && tcgetattr(terminal, &mode) == 0) {
+    int raw = (mode.c_lflag & ICANON) == 0;
+    sent_in_raw_mode &= raw;
+    if (!sent_in_raw_mode && poll(&peer, 1, 0) == 0 && write(terminal, "\x04", 1) == 1) {
+      sent_in_raw_mode = raw;
+    }
+  }
+  close_fd(&peer.fd);
 }
 
 static int is_draining(void) { return exited_at != 0 && now_millis() >= exited_at + kDrainMillis; }
 
-/* A foreground command waits for its client. A background command never does. */
+/* A command waits for its client, unless it is in the background. */
 static int may_read(const struct output* o) {
-  return o->fd >= 0 && (o->complete || id != 0 || clients_caught_up());
+  return o->fd >= 0 && (o->complete || keeps_output() || clients_caught_up());
 }
 
 static void read_output(struct output* o) {
@@ -244,7 +307,7 @@ static void read_output(struct output* o) {
   ssize_t n = read(o->fd, bytes, sizeof bytes);
   if (n == 0 || (n < 0 && errno != EAGAIN)) close_fd(&o->fd);
   if (o->complete) return;
-  if (n > 0) append_output(o->type, bytes, (size_t)n, id != 0 ? kKeptOutputBytes : 0);
+  if (n > 0) append_output(o->type, bytes, (size_t)n, keeps_output() ? kKeptOutputBytes : 0);
   if (!is_draining()) return;
   if (n > 0) o->drained += (size_t)n;
   o->complete = n <= 0 || o->drained > kDrainBytes;
@@ -268,6 +331,8 @@ static void finish_if_over(int populated) {
 /* Returns the timeout for poll(). */
 static int next_timeout(void) {
   long long until = killed ? 0 : deadline;
+  if (next_terminal_end != 0 && (until == 0 || next_terminal_end < until))
+    until = next_terminal_end;
   if (exited_at != 0) {
     until = finished ? 0 : exited_at + (is_draining() ? kKillWaitMillis : kDrainMillis);
     for (int i = 0; i < 2 && is_draining(); ++i) {
@@ -294,8 +359,12 @@ static _Noreturn void supervise(void) {
     int ended;
     int populated = read_counter(group_events, "populated ") != 0;
     feed_input();
+    repeat_terminal_end();
     finish_if_over(populated);
+    serve_turns();
     flush_clients(waits);
+    serve_turns(); /* The client that had the turn may have gone. */
+    if (shared) flush_clients(waits);
     int is_alone = count_clients() == 0;
     if (exited_at == 0 && !killed) {
       timed_out = deadline != 0 && now_millis() >= deadline;
@@ -346,11 +415,16 @@ char* supervise_command(const struct session_place* where, const struct request*
   int streams[] = {1, 1, 1}; /* /dev/null */
   place = where;
   request = asked;
+  const char* name = value_of(request, "name");
+  if (*name != '\0') {
+    address = command_address(place->commands_dir, name, 0);
+    register_shared();
+  }
   if (place->group[0] != '\0') {
     snprintf(group, sizeof group, "%s/command-%d-%lld", place->group, getpid(), now_millis());
     if (mkdir(group, 0755) != 0) refuse("create the command's cgroup");
   }
-  if (*value_of(request, "background") != '\0') register_background();
+  if (!shared && *value_of(request, "background") != '\0') register_background();
   if (*value_of(request, "tty") == '\0') {
     if (*value_of(request, "stdin") != '\0') streams[0] = make_pipe(1, &input);
     streams[1] = make_pipe(0, &outputs[0].fd);

@@ -165,8 +165,8 @@ static int receive_content(int fd) {
   return error == 0 ? 0 : -1;
 }
 
-/* An empty `mode` leaves an existing file's alone. */
-static int write_file(char* path, const char* mode) {
+/* An empty `mode` leaves an existing file's alone. `modified` may be empty too. */
+static int write_file(char* path, const char* mode, const char* modified) {
   mode_t bits = *mode == '\0' ? 0644 : (mode_t)atoi(mode) & 07777;
   int fd = open_regular(path, O_WRONLY | O_CREAT, bits);
   if (fd < 0 && errno == ENOENT && make_parents(path) == 0) {
@@ -181,6 +181,9 @@ static int write_file(char* path, const char* mode) {
       receive_content(fd) != 0) {
     return closing(fd, -1);
   }
+  /* Only the owner may set the time; the content is what matters. */
+  const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = atoll(modified)}};
+  if (*modified != '\0') futimens(fd, times);
   return close(fd);
 }
 
@@ -222,12 +225,13 @@ static int remove_tree(char* path) {
 
 static int serve_request(const struct request* request) {
   const char* op = value_of(request, "op");
-  char* path = strdupa(value_of(request, "path")); /* The calls below edit it. */
+  char* path = expand_home(value_of(request, "path")); /* The calls below edit it. */
+  if (path == NULL) return -1;
   const char* mode = value_of(request, "mode");
   if (strcmp(op, "stat") == 0) return stat_file(path);
   if (strcmp(op, "readdir") == 0) return list_directory(path);
   if (strcmp(op, "read") == 0) return read_file(path);
-  if (strcmp(op, "write") == 0) return write_file(path, mode);
+  if (strcmp(op, "write") == 0) return write_file(path, mode, value_of(request, "arg"));
   if (strcmp(op, "symlink") == 0) return make_link(path, value_of(request, "target"));
   if (strcmp(op, "remove") == 0) return remove_tree(path);
   errno = EOPNOTSUPP;
@@ -240,8 +244,7 @@ void serve_files(void) {
   umask(0);
   send_frame(kFrameOk, "", 0);
   while (read_request(&request) == 0) {
-    errno = ENAMETOOLONG;
-    if (strlen(value_of(&request, "path")) < PATH_MAX && serve_request(&request) == 0) {
+    if (serve_request(&request) == 0) {
       send_frame(kFrameOk, "", 0);
     } else if (errno == ENXIO || errno == ESTALE) {
       send_failure(errno, errno == ENXIO ? "Not a regular file" : "It shrank during the read", 0);

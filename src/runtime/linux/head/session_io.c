@@ -66,8 +66,8 @@ void end_session(const char* what) {
 
 static int is_known_word(const char* word) {
   static const char* const kKeys[] = {
-      "op=",  "arg=",  "env=",  "cwd=",  "user=",       "timeout=", "stdin=",
-      "tty=", "port=", "path=", "mode=", "background=", "target=",  "id="};
+      "op=",   "arg=",  "env=",  "cwd=",        "user=",   "timeout=", "stdin=", "tty=",
+      "port=", "path=", "mode=", "background=", "target=", "id=",      "name="};
   for (size_t i = 0; i < sizeof kKeys / sizeof *kKeys; ++i) {
     if (strncmp(word, kKeys[i], strlen(kKeys[i])) == 0) return 1;
   }

@@ -8,6 +8,14 @@
  *   op=exec     arg... env... cwd user timeout(ms) stdin tty("COLUMNS ROWS") background
  *               kFrameOk has the ID of a background command. Output follows, and then kFrameExit.
  *   op=attach   id. As exec, beginning with the output that a background command has kept.
+ *               With `name` in place of `background` or `id`, both are for a shared command. It
+ *               outlives its clients, and serves one at a time: a client sends kFrameTurn, may send
+ *               input and gets output once kFrameTurn has come back, and ends its turn with
+ *               kFrameDataEnd. Output between turns is dropped. The name is in use (EADDRINUSE)
+ *               until a client has been sent kFrameExit in its turn.
+ *   op=lifetime timeout(ms, or 0 for none). Sets the time that a sandbox has left.
+ *   op=usage    kFrameOk has "CPU_MICROSECONDS MEMORY_BYTES DISK_BYTES"; -1 is unknown.
+ *   op=halt     Kills every process of a sandbox but the first.
  *   op=list     A kFrameEntry for each background command, then kFrameOk.
  *   op=connect  port. After kFrameOk the stream is the TCP connection, without frames.
  *   op=reserve  For a sandbox of a pool, which ends if the stream does before the next request.
@@ -16,7 +24,8 @@
  *     op=stat     path. A kFrameEntry.
  *     op=readdir  path. A kFrameEntry for each file.
  *     op=read     path. A kFrameEntry, then kFrameData.
- *     op=write    path mode. After a first kFrameOk the client sends kFrameData and kFrameDataEnd.
+ *     op=write    path mode arg(the modification time, which older shims ignore). After a first
+ *                 kFrameOk the client sends kFrameData and kFrameDataEnd.
  *     op=mkdir    path mode
  *     op=symlink  path target
  *     op=remove   path */
@@ -34,6 +43,7 @@ enum {
   kFrameLost = 'L',   /* How many bytes of output were dropped at this point. */
   kFrameResize = 'W', /* "COLUMNS ROWS" */
   kFrameSignal = 'K',
+  kFrameTurn = 'T',
   kFrameExit = 'X', /* "CODE SIGNAL TIMED_OUT OOM_KILLED" */
   /* Of a command: "ID ENDED", the fields of kFrameExit, and the arguments.
    * Of a file: "MODE SIZE MTIME UID GID", the name, and a link's target.

@@ -76,6 +76,22 @@ static void find_groups(const char* group, struct identity* out) {
   if (table != NULL) fclose(table);
 }
 
+char* expand_home(const char* path) {
+  static char expanded[PATH_MAX];
+  static struct identity owner;
+  size_t length = path[0] == '~' ? strcspn(path, "/") : 0;
+  const char* home = length == 1 ? env_value("HOME") : NULL;
+  if (length > 1 && length < sizeof owner.name) {
+    owner.home[0] = '\0';
+    find_user(strndupa(path + 1, length - 1), &owner);
+    if (owner.home[0] != '\0') home = owner.home + strlen("HOME=");
+  }
+  int size = snprintf(expanded, sizeof expanded, "%s%s", home == NULL ? "" : home,
+                      home == NULL ? path : path + length);
+  errno = ENAMETOOLONG;
+  return size < (int)sizeof expanded ? expanded : NULL;
+}
+
 char* switch_user(const char* user) {
   static struct identity who = {.home = "HOME=/", .group_count = 1};
   char name[256];

@@ -1,4 +1,4 @@
-#include "sdk/sandboxes/session_stream.h"
+#include "sdk/shim/session_stream.h"
 
 #include <arpa/inet.h>
 #include <poll.h>
@@ -18,6 +18,7 @@
 namespace skiff::sdk {
 namespace {
 
+constexpr size_t kSmallPayloadBytes = 4096;
 constexpr char kBrokenSessionPayload[] = "skiff.dev/session-broken";
 
 int HttpCodeOfErrno(int error_number) {
@@ -90,6 +91,28 @@ absl::Status SandboxErrno(int error_number, const std::string& message) {
   return out;
 }
 
+absl::Status AbortedBecause(const std::string& reason, const std::string& message) {
+  metav1::Status status;
+  status.set_status("Failure");
+  status.set_reason(reason);
+  status.set_code(409);
+  const absl::Status packed = api::FromMetaStatus(status);
+  absl::Status out = absl::AbortedError(message);  // By its HTTP code it would be kAlreadyExists.
+  packed.ForEachPayload(
+      [&](absl::string_view url, const absl::Cord& payload) { out.SetPayload(url, payload); });
+  return out;
+}
+
+std::string ReasonOfSandboxError(const absl::Status& status) {
+  return status.ok() ? "" : api::ToMetaStatus(status).reason();
+}
+
+absl::Status BlameOldShim(absl::Status status, absl::string_view action) {
+  if (!absl::IsUnimplemented(status)) return status;
+  return absl::UnimplementedError(absl::StrCat(
+      "cannot ", action, ": that needs a sandbox that a current version of Skiff has started"));
+}
+
 absl::Status SessionBroken(absl::string_view why) {
   absl::Status status = absl::UnavailableError(
       absl::StrCat("the connection to the container broke, and the outcome is unknown: ", why));
@@ -132,6 +155,17 @@ SessionRequest& SessionRequest::Add(absl::string_view key, const absl::AlphaNum&
   return *this;
 }
 
+absl::Status SessionRequest::AddEnvironment(const std::map<std::string, std::string>& env) {
+  for (const auto& [name, value] : env) {
+    if (name.empty() || absl::StrContains(name, '=')) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("\"", name, "\" is not the name of an environment variable"));
+    }
+    Add("env", absl::StrCat(name, "=", value));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status SessionRequest::Check() const {
   if (!key_with_zero_.empty()) {
     return absl::InvalidArgumentError(
@@ -169,6 +203,10 @@ absl::Status SessionStream::SendHeader(char type, size_t size) {
 }
 
 absl::Status SessionStream::Send(char type, absl::string_view payload) {
+  // The peer wakes up once for a small frame.
+  if (payload.size() <= kSmallPayloadBytes) {
+    return SendBytes(absl::StrCat(FrameHeader(type, payload.size()), payload));
+  }
   SKIFF_RETURN_IF_ERROR(SendHeader(type, payload.size()));
   return SendBytes(payload);
 }

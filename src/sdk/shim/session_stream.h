@@ -4,6 +4,8 @@
 // Threads: one at a time.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -24,6 +26,13 @@ size_t FramePayloadSize(const char* header);
 // "ENOENT". The bindings make their language's file errors from it.
 absl::Status SandboxErrno(int error_number, const std::string& message);
 
+// Returns kAborted with that Kubernetes reason.
+absl::Status AbortedBecause(const std::string& reason, const std::string& message);
+// Returns the Kubernetes reason of an error of this file.
+std::string ReasonOfSandboxError(const absl::Status& status);
+// Explains the error with which an older shim rejects a request. Other errors stay as they are.
+absl::Status BlameOldShim(absl::Status status, absl::string_view action);
+
 // The error of a session that ended early or sent nonsense. It is kUnavailable.
 absl::Status SessionBroken(absl::string_view why);
 bool IsSessionBroken(const absl::Status& status);
@@ -38,6 +47,8 @@ class SessionRequest {
  public:
   explicit SessionRequest(absl::string_view op) { Add("op", op); }
   SessionRequest& Add(absl::string_view key, const absl::AlphaNum& value);
+  // kInvalidArgument: a name is empty or has "=".
+  absl::Status AddEnvironment(const std::map<std::string, std::string>& env);
 
   // kInvalidArgument: a value has a zero byte, or the request is too long.
   absl::Status Check() const;
@@ -85,6 +96,14 @@ class SessionStream {
 
   UniqueFd socket_;
   std::string partial_;  // Of ReceiveNow.
+};
+
+// The way to one sandbox's shim, for objects that may outlive the sandbox's handle. Any thread may
+// call both functions, which block.
+struct ShimAccess {
+  std::function<absl::StatusOr<SessionStream>()> open;
+  // Returns what the caller is to see for an error of a session, such as why the sandbox has ended.
+  std::function<absl::Status(absl::Status)> explain;
 };
 
 }  // namespace skiff::sdk

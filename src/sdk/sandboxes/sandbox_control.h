@@ -1,0 +1,20 @@
+// The requests to a sandbox's shim that concern the whole sandbox.
+//
+// Threads: any; the calls block.
+#pragma once
+
+#include "sdk/sandboxes/sandbox_pod.h"
+#include "sdk/shim/session_stream.h"
+
+namespace skiff::sdk {
+
+// kInvalidArgument: `lifetime` is not above 0. kFailedPrecondition: the pod's activeDeadlineSeconds
+// would end the sandbox earlier. Pure.
+absl::Status CheckNewLifetime(const corev1::Pod& pod, absl::Duration lifetime, absl::Time now);
+
+absl::Status SetSandboxLifetime(SessionStream& stream, absl::Duration lifetime);
+absl::StatusOr<SandboxUsage> ReadSandboxUsage(SessionStream& stream);
+// Kills every process but the first, and waits until they are gone.
+absl::Status HaltSandbox(SessionStream& stream);
+
+}  // namespace skiff::sdk

@@ -1,0 +1,25 @@
+// The pod of a stopped sandbox. It has the sandbox's name, a scheduling gate that keeps it off the
+// nodes, and the blob with the sandbox's changed files as its last input. Removing the gate
+// therefore resumes the sandbox, and deleting the pod frees the blob.
+//
+// Threads: any; pure.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "sdk/sandboxes/sandbox_pod.h"
+
+namespace skiff::sdk {
+
+// kFailedPrecondition: the pod could not be replaced at once, or its files could not be restored.
+absl::Status CheckSandboxCanStop(const corev1::Pod& pod);
+
+// Returns the pod that takes the place of `pod`. `blob` is the ID of the tar of its changes.
+absl::StatusOr<corev1::Pod> StoppedPodOf(const corev1::Pod& pod, const std::string& blob);
+
+// Returns the blob of a resumed sandbox whose container has never run, which therefore still has
+// all the sandbox's files. Empty for any other pod.
+std::string UnrestoredBlobOf(const corev1::Pod& pod);
+
+}  // namespace skiff::sdk
