@@ -45,7 +45,14 @@ endif()
 skiff_script_tests(examples SKIP_RETURN_CODE 77)
 set_property(TEST examples/experiments_test APPEND PROPERTY ENVIRONMENT
   PYTHONPATH=${CMAKE_SOURCE_DIR}/examples/experiments)
-set_tests_properties(examples/backend_test examples/experiments_test PROPERTIES TIMEOUT 400)
+set_tests_properties(examples/backend_test examples/experiments_test examples/interpreter_test
+  PROPERTIES TIMEOUT 400)
+# The code interpreter with 20 users instead of 3: `ninja interpreter_example`.
+add_custom_target(interpreter_example DEPENDS libskiff USES_TERMINAL
+  COMMAND ${CMAKE_COMMAND} -E env SKIFF_LIBRARY=$<TARGET_FILE:libskiff> SKIFF_INTERPRETER_USERS=20
+    PYTHONPATH=${CMAKE_SOURCE_DIR}/tests:${CMAKE_SOURCE_DIR}/bindings/python
+    sh ${CMAKE_SOURCE_DIR}/tests/isolated.sh /usr/bin/python3 -B
+    ${CMAKE_CURRENT_LIST_DIR}/interpreter_test.py)
 add_test(NAME examples/self_hosted COMMAND ${says} --root "none of the 5 pods was restarted"
   sh ${CMAKE_SOURCE_DIR}/examples/self-hosted/demo.sh $<TARGET_FILE:skiff>)
 set_tests_properties(examples/self_hosted PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
