@@ -30,6 +30,7 @@ struct Options {
   int rounds = 5;
   std::vector<std::string> load_arguments;  // Passed on to cluster_load/main.py.
   std::optional<int> mib;                   // The size of the file in the job-files benchmarks.
+  int sandboxes = 10'000;                   // In sandbox-memory.
 };
 
 absl::StatusOr<Result> Versus(const Options& options);
@@ -47,6 +48,8 @@ absl::StatusOr<Result> JobLatency();
 absl::StatusOr<Result> SandboxStart(const Options& options);
 absl::StatusOr<Result> SandboxExec(const Options& options);
 absl::StatusOr<Result> SandboxFiles(const Options& options);
+absl::StatusOr<Result> SandboxCellLatency(const Options& options);
+absl::StatusOr<Result> SandboxMemory(const Options& options);
 absl::StatusOr<Result> JobFiles(const Options& options);
 absl::StatusOr<Result> JobFilesMemory(const Options& options);
 absl::StatusOr<Result> JobFilesCached(const Options& options);

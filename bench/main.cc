@@ -35,6 +35,8 @@ constexpr Bench kBenches[] = {
     {"sandbox-start", "a sandbox until its first command has ended, beside podman", &SandboxStart},
     {"sandbox-exec", "a command in a sandbox, beside crun exec", &SandboxExec},
     {"sandbox-files", "256 MiB into a sandbox and out again, beside cp", &SandboxFiles},
+    {"sandbox-cell", "the cell 1+1 in a Python session, beside ipykernel", &SandboxCellLatency},
+    {"sandbox-memory", "the host's memory over --sandboxes N in a row", &SandboxMemory},
     {"bwrap-job", "a Job from Python until its result, beside bubblewrap", &BwrapJob},
     {"bwrap-job-rate", "such Jobs per second, 16 at a time, beside bubblewrap", &BwrapJobRate},
     {"bwrap-sandbox", "a new sandbox and its first command, beside bubblewrap", &BwrapSandbox},
@@ -132,6 +134,9 @@ bool TakeOption(const char* word, const char* value, Options* options) {
     options->load_arguments.insert(options->load_arguments.end(), {word, value});
   }
   if (for_loads) return true;
+  if (name == "--sandboxes") {
+    return absl::SimpleAtoi(value, &options->sandboxes) && options->sandboxes >= 10;
+  }
   if (name == "--mib") return absl::SimpleAtoi(value, &options->mib.emplace()) && options->mib > 0;
   const bool known =
       std::strcmp(word, "--members") == 0   ? absl::SimpleAtoi(value, &options->members)
@@ -180,6 +185,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   std::cerr << "usage: skiff-bench --list | NAME [--json] [--members N] [--keys N] [--seconds S] "
-               "[--rounds N] [--mib N] [--nodes N] [--pods N] [--case NAME,...]\n";
+               "[--rounds N] [--mib N] [--sandboxes N] "
+               "[--nodes N] [--pods N] [--case NAME,...]\n";
   return 2;
 }

@@ -1,5 +1,5 @@
-// Sandboxes beside podman, crun and cp, and the start of pods beside bubblewrap. sandboxes.py and
-// pod_start.py do the work.
+// Sandboxes beside podman, crun, cp and ipykernel, the host's memory over many of them, and the
+// start of pods beside bubblewrap. sandboxes.py and pod_start.py do the work.
 #include <unistd.h>
 
 #include "absl/strings/str_cat.h"
@@ -25,7 +25,7 @@ absl::StatusOr<Result> MeasureSandboxes(const char* name, const char* peer, int 
   result.peer_name = peer;
   result.peer = run.Values("peer ");
   result.ratio = run.Values("")["ratio"];
-  if (result.ratio == 0) return run.Failure();
+  if (result.figures.empty() || (*peer != '\0' && result.ratio == 0)) return run.Failure();
   return result;
 }
 
@@ -39,6 +39,12 @@ absl::StatusOr<Result> SandboxExec(const Options& options) {
 }
 absl::StatusOr<Result> SandboxFiles(const Options& options) {
   return MeasureSandboxes("files", "cp", options.rounds);
+}
+absl::StatusOr<Result> SandboxCellLatency(const Options& options) {
+  return MeasureSandboxes("cell", "ipykernel through jupyter_client", options.rounds);
+}
+absl::StatusOr<Result> SandboxMemory(const Options& options) {
+  return MeasureSandboxes("memory", "", options.sandboxes);
 }
 absl::StatusOr<Result> BwrapJob(const Options& options) {
   return MeasureSandboxes("job", "bwrap --unshare-all", options.rounds, "pod_start.py");

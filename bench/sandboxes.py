@@ -1,8 +1,10 @@
-"""Sandboxes beside podman, crun and cp, for skiff-bench. Prints "skiff|peer NAME VALUE" lines.
+"""Sandboxes beside podman, crun, cp and ipykernel, for skiff-bench.
 
-    python3 sandboxes.py start|exec|files SCRATCH ROUNDS
+    python3 sandboxes.py start|exec|files|cell SCRATCH ROUNDS
+    python3 sandboxes.py memory SCRATCH SANDBOXES
 
-It needs root, and network and mount namespaces of its own. skiff must be importable.
+It prints "skiff|peer NAME VALUE" lines. It needs root, and network and mount namespaces of its
+own. skiff must be importable.
 """
 from __future__ import annotations
 
@@ -17,6 +19,7 @@ import sys
 import tarfile
 import time
 from collections.abc import Callable, Iterator
+from typing import Any
 
 import skiff
 
@@ -145,8 +148,56 @@ def measure_files(cluster: skiff.Cluster, rounds: int) -> Iterator[tuple[Samples
             yield [ours], [theirs]
 
 
+def measure_cell(cluster: skiff.Cluster, rounds: int) -> Iterator[tuple[Samples, Samples]]:
+    """Both sides run this machine's Python, and wait for the value and for the end of the cell."""
+    from jupyter_client.manager import start_new_kernel
+
+    def in_session() -> None:
+        if (result := session.run("1+1")).value != "2":
+            raise RuntimeError(f"the cell failed: {result}")
+
+    def in_kernel() -> None:
+        messages: list[dict[str, Any]] = []
+        client.execute_interactive("1+1", store_history=False, output_hook=messages.append)
+        if not any(each["content"].get("data") == {"text/plain": "2"} for each in messages):
+            raise RuntimeError(f"the kernel's cell failed: {messages}")
+
+    os.environ.update(JUPYTER_RUNTIME_DIR=os.getcwd(), IPYTHONDIR=os.getcwd())
+    host = {path: f"{os.path.realpath(path)}:ro" for path in ("/usr", "/lib", "/lib64")
+            if os.path.exists(path)}
+    manager, client = start_new_kernel(stderr=subprocess.DEVNULL)
+    try:
+        with cluster.sandbox(IMAGE, volumes=host) as box:
+            session = box.python(program=sys.executable)
+            for _ in range(rounds):
+                yield ([milliseconds(in_session) for _ in range(200)],
+                       [milliseconds(in_kernel) for _ in range(200)])
+    finally:
+        client.stop_channels()
+        manager.shutdown_kernel(now=True)
+
+
+def resident_mib() -> float:
+    pages = int(pathlib.Path("/proc/self/statm").read_text().split()[1])
+    return pages * os.sysconf("SC_PAGE_SIZE") / (1 << 20)
+
+
+def report_memory(cluster: skiff.Cluster, count: int) -> None:
+    """Prints this process's memory after each tenth of the sandboxes, and its growth at the end."""
+    step, sizes = count // 10, [resident_mib()]
+    for _ in range(10):
+        for _ in range(step):
+            with cluster.sandbox(IMAGE) as box:
+                run_true(box)
+        sizes.append(resident_mib())
+    for tenth, size in enumerate(sizes):
+        print("skiff", f"rss_mib_after_{tenth * step:0{len(str(count))}}", size)
+    print("skiff", "late_kib_per_sandbox", (sizes[10] - sizes[7]) * 1024 / (3 * step))
+
+
 def main(case: str, scratch: str, rounds: str) -> None:
-    measure = {"start": measure_start, "exec": measure_exec, "files": measure_files}[case]
+    measures = {"start": measure_start, "exec": measure_exec, "files": measure_files,
+                "cell": measure_cell}
     os.chdir(scratch)
     run("ip", "link", "set", "lo", "up")
     # The peers keep their state there.
@@ -157,7 +208,10 @@ def main(case: str, scratch: str, rounds: str) -> None:
     try:
         with skiff.Cluster(f"{scratch}/data") as cluster:
             cluster.load_image("image.tar")
-            results = list(measure(cluster, int(rounds) + 1))[1:]  # The first round warms up.
+            if case == "memory":
+                report_memory(cluster, int(rounds))
+                return
+            results = list(measures[case](cluster, int(rounds) + 1))[1:]  # The first warms up.
     finally:
         remove_cgroups()
     medians = [(statistics.median(ours), statistics.median(theirs)) for ours, theirs in results]
