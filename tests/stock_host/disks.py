@@ -64,7 +64,8 @@ def payload_disk(scratch, files):
     """Returns an image with the agent, the examples, and `files` (name in the guest -> path)."""
     tree, image = scratch / "payload", scratch / "payload.ext4"
     (tree / "examples").mkdir(parents=True)
-    run("cp", HERE / "agent.py", HERE / "boot.sh", tree)
+    run("cp", HERE / "agent.py", HERE / "boot.sh", HERE / "sandbox_steps.py", tree)
+    run("cp", "-r", ROOT / "bindings/python/skiff", tree)
     run("cp", *filter(pathlib.Path.is_file, (ROOT / "examples").iterdir()), tree / "examples")
     run("sh", ROOT / "examples/make-image.sh", "box:v1", tree / "box.tar")
     for name, path in files.items():

@@ -14,13 +14,15 @@ import guest
 import network_checks
 import pod_checks
 import rootless_checks
+import sandbox_checks
 import storage_checks
 import unit_checks
 
 RELEASED = "798a7014"
 # Each function check_NAME of these modules is a check. They run in this order.
 CHECKS = {name.removeprefix("check_"): function
-          for module in (pod_checks, network_checks, storage_checks, rootless_checks, unit_checks)
+          for module in (pod_checks, network_checks, storage_checks, rootless_checks,
+                         sandbox_checks, unit_checks)
           for name, function in vars(module).items() if name.startswith("check_")}
 
 
