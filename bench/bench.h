@@ -29,7 +29,7 @@ struct Options {
   double seconds = 1;      // Of one load in one round.
   int rounds = 5;
   std::vector<std::string> load_arguments;  // Passed on to cluster_load/main.py.
-  std::optional<int> mib;                   // The size of the file in the job-files benchmarks.
+  std::optional<int> mib;                   // The file's size in job-files* and egress-download.
   int sandboxes = 10'000;                   // In sandbox-memory.
 };
 
@@ -50,6 +50,8 @@ absl::StatusOr<Result> SandboxExec(const Options& options);
 absl::StatusOr<Result> SandboxFiles(const Options& options);
 absl::StatusOr<Result> SandboxCellLatency(const Options& options);
 absl::StatusOr<Result> SandboxMemory(const Options& options);
+absl::StatusOr<Result> EgressDownload(const Options& options);
+absl::StatusOr<Result> EgressStart(const Options& options);
 absl::StatusOr<Result> JobFiles(const Options& options);
 absl::StatusOr<Result> JobFilesMemory(const Options& options);
 absl::StatusOr<Result> JobFilesCached(const Options& options);

@@ -40,6 +40,8 @@ constexpr Bench kBenches[] = {
     {"bwrap-job", "a Job from Python until its result, beside bubblewrap", &BwrapJob},
     {"bwrap-job-rate", "such Jobs per second, 16 at a time, beside bubblewrap", &BwrapJobRate},
     {"bwrap-sandbox", "a new sandbox and its first command, beside bubblewrap", &BwrapSandbox},
+    {"egress-download", "a download under Allow, beside network=True", &EgressDownload},
+    {"egress-start", "a sandbox's start under Allow, beside network=True", &EgressStart},
     {"bwrap-pool", "the same from a warm pool", &BwrapPool},
     {"job-latency", "a Job created until it is Complete, beside crun", &Always<&JobLatency>},
     {"job-files", "2 GiB into a Job and out again, beside openssl and cp", &JobFiles},

@@ -61,9 +61,13 @@ class Jobs(unittest.TestCase):
         self.assertEqual(set(listed), {("dns", "other.example"), ("tcp", f"{PRIVATE}:80")})
         self.assertEqual(listed["tcp", f"{PRIVATE}:80"], 2)
 
-    def test_commands_and_ports_work_under_rules_that_allow_nothing(self):
-        closed = {"metadata": {"annotations": {"skiff.dev/egress": "none"}}}
-        with CLUSTER.sandbox(IMAGE, network=True, pod_patch=closed) as box:
+    def test_an_open_sandbox_is_closed_and_keeps_its_commands_and_ports(self):
+        with CLUSTER.sandbox(IMAGE, network=True) as box:
+            self.assertEqual(box.exec(fetch(SITE)).stdout, b"page\n")
+            box.set_network(Allow("packages.example"))
+            self.assertEqual(box.exec(fetch("packages.example")).stdout, b"page\n")
+            self.assertEqual(box.refusals(), [])  # Not even the lookups with search domains.
+            box.set_network(False)
             self.assertEqual(box.exec(fetch(SITE)).stdout, b"no\n")
             with box.start("echo inside | nc -l -p 8080"):
                 def connect():
