@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Runs the cells of a shell session, in any POSIX shell. cell_protocol.h describes the messages.
 #
 # Cells run at the top level, because declarations in a function would be local. The inner loop is

@@ -84,7 +84,7 @@ static long long disk_bytes(const struct session_place* place) {
   if (fchdir(open_directory_of(place->commands_dir)) != 0 || lstat("upper", &info) != 0) return -1;
   if (S_ISLNK(info.st_mode)) {
     if (statvfs("upper", &disk) != 0) return -1;
-    return (long long)((disk.f_blocks - disk.f_bfree) * disk.f_frsize);
+    return (long long)(disk.f_blocks - disk.f_bfree) * (long long)disk.f_frsize;
   }
   return nftw("upper", add_file, 64, FTW_PHYS | FTW_MOUNT) == 0 ? walked_bytes : -1;
 }
