@@ -82,9 +82,13 @@ async def install(user: str, package: str) -> dict[str, object]:
 @app.post("/users/{user}/stop")
 async def stop(user: str) -> None:
     """Frees the memory. The next request finds the files and packages, but not the variables."""
-    await (await sandbox_of(user)).stop()
+    box = await sandbox_of(user)
+    async with locks[user]:
+        await box.stop()
 
 
 @app.delete("/users/{user}")
 async def forget(user: str) -> None:
+    with contextlib.suppress(skiff.SkiffError):
+        await (await cluster.find_sandbox(f"user-{user}", timeout=0)).terminate()
     await cluster.delete("pods", f"user-{user}")

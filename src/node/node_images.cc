@@ -267,13 +267,16 @@ void Node::ExportContainer(const std::string& pod_namespace, const std::string& 
         std::move(started)(std::move(why));
       });
     }
-    const ContainerExport request{(*pod)->runtime,
-                                  PullerOf(**pod)->store(),
-                                  (*pod)->object->meta().uid(),
-                                  container,
-                                  layer,
-                                  &running_,
-                                  reply_on};
+    ContainerExport request{(*pod)->runtime,
+                            PullerOf(**pod)->store(),
+                            (*pod)->object->meta().uid(),
+                            container,
+                            layer,
+                            &running_,
+                            reply_on};
+    for (const auto& status : (*pod)->object->As<corev1::Pod>().status().container_statuses()) {
+      if (status.name() == container) request.image_id = status.image_id();
+    }
     hooks_pool_.Run([request, sink = std::move(sink), started = std::move(started)]() mutable {
       RunContainerExport(request, std::move(sink), std::move(started));
     });

@@ -327,9 +327,12 @@ class FileCases(SharedSandbox):
         self.assertEqual(self.output("cat ~/note /ann/note /work/~/note"), "minehersliteral")
         self.assertEqual(self.box.read_file("~/note", user="ann"), b"hers")
         self.assertEqual(self.output("pwd", working_dir="~").strip(), home)
-        with mock.patch.dict(os.environ, HOME=str(local := self.local())):
-            self.box.copy_out("~/note", "~/copy")
-        self.assertEqual((local / "copy").read_text(), "mine")
+        # A local path may be a name that the sandbox has chosen, so there it is only a name.
+        host_home, local = self.local(), self.local()
+        with mock.patch.dict(os.environ, HOME=str(host_home)), contextlib.chdir(local):
+            self.box.copy_out("./~", "~")
+        self.assertEqual((local / "~/note").read_text(), "literal")
+        self.assertEqual(list(host_home.iterdir()), [])
         self.box.remove("./~")
 
     def test_a_file_is_copied_into_a_directory_with_its_time(self):
@@ -339,7 +342,9 @@ class FileCases(SharedSandbox):
         for directory in ("/tmp", "/new/"):
             self.box.copy_in(local / "data.csv", directory)
             self.assertEqual(self.box.stat(f"{directory}/data.csv").modified, 1_500_000_000)
-        self.box.copy_out("/new/data.csv", back)
+        with self.assertRaises(IsADirectoryError):
+            self.box.copy_out("/new/data.csv", back)
+        self.box.copy_out("/new/data.csv", back / "data.csv")
         self.assertEqual((back / "data.csv").stat().st_mtime, 1_500_000_000)
 
     def test_a_second_copy_replaces_read_only_files_and_links(self):
@@ -411,8 +416,12 @@ class LifeCases(SharedSandbox):
             box.set_lifetime(0)
         with box.start(["sleep", "1000"]) as running:
             box.set_lifetime(0.2)
-            with self.assertRaisesRegex(skiff.SandboxEndedError, "lifetime"):
+            with self.assertRaises((skiff.SandboxEndedError, skiff.UnavailableError)):
                 running.wait(SOON)
+        # The node may report the cause later than a call waits for it.
+        eventually(lambda: self.client.get("pods", box.name)["status"]["phase"], "Failed")
+        with self.assertRaisesRegex(skiff.SandboxEndedError, "lifetime"):
+            box.exec(["echo"])
 
     def test_an_ended_sandbox_fails_every_call_and_is_not_mistaken_for_its_successor(self):
         first = self.sandbox(name="twice")

@@ -80,6 +80,7 @@ class Options(Case):
         for options in ({"working_dir": "~/work"}, {"files": {"~/x": upload}}):
             with self.assertRaisesRegex(skiff.InvalidError, "~"):
                 CLUSTER.sandbox(IMAGE, **options)
+        self.assertEqual(self.sandbox(files={"~$a.xlsx": upload}).read_file("./~$a.xlsx"), b"x")
 
 
 class Network(Case):
@@ -126,10 +127,30 @@ class Lifetime(Case):
                     boxes.append(self.sandbox(lifetime=lifetime))
                     boxes[-1].set_lifetime(later)
                 break
-            except skiff.SandboxEndedError:
+            except (skiff.SandboxEndedError, skiff.UnavailableError):
                 continue
         time.sleep(lifetime + 0.2)
         self.assertEqual([box.exec(["echo"]).exit_code for box in boxes], [0, 0])
+
+    def test_one_that_is_set_right_after_the_claim_holds(self):
+        with CLUSTER.sandbox_pool(IMAGE, size=1, lifetime=None) as pool:
+            box = self.enterContext(pool.acquire())
+            box.set_lifetime(0.2)
+        eventually(lambda: self.state(box), "ended")
+
+    def test_one_that_never_starts_ends_without_its_creator(self):
+        given = self.sandbox(lifetime=1000, start_timeout=SOON)
+        pod = CLUSTER.get("pods", given.name)
+        annotations = pod["metadata"]["annotations"]
+        self.assertEqual(annotations["skiff.dev/start-deadline-seconds"], "1060")
+        annotations["skiff.dev/start-deadline-seconds"] = "1"
+        CLUSTER.patch("pods", given.name, {"metadata": {"annotations": annotations}})
+        pod["metadata"] = {"name": "stuck", "annotations": annotations}
+        pod["spec"]["containers"][0]["image"] = "skiff.local/absent:v1"
+        CLUSTER.create(pod)
+        self.addCleanup(CLUSTER.delete, "pods", "stuck")
+        eventually(lambda: CLUSTER.get("pods", "stuck")["status"].get("reason"), "DeadlineExceeded")
+        self.assertEqual(given.exec(["echo"]).exit_code, 0)
 
     def test_it_cannot_exceed_the_deadline_of_the_pod(self):
         box = self.sandbox(pod_patch={"spec": {"activeDeadlineSeconds": 1000}})

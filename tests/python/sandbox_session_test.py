@@ -2,6 +2,7 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import os
 import shutil
 import signal
@@ -38,11 +39,19 @@ def setUpModule():
     BOX = CLUSTER.sandbox(IMAGE, working_dir="/work")
 
 
+def run_briefly(session, code, timeout):
+    """Runs a cell with a timeout that may end before a loaded machine has given it the turn."""
+    for _ in range(SOON // 2):
+        with contextlib.suppress(skiff.ExhaustedError):
+            return session.run(code, timeout=timeout)
+    raise AssertionError("the session stays busy")
+
+
 def until_timed_out(session, code):
     """Returns the result of code that prints and then hangs, with a timeout that lets it print."""
     session.run("")
     for seconds in (0.2, 3, 20):
-        if (result := session.run(code, timeout=seconds)).stdout:
+        if (result := run_briefly(session, code, seconds)).stdout:
             break
     return result
 
@@ -161,9 +170,30 @@ class Embedded(Cases, unittest.TestCase):
     def test_a_cell_that_ignores_the_interrupt_is_killed(self):
         session = self.python()
         session.run("import signal, time; signal.signal(signal.SIGINT, signal.SIG_IGN)")
-        done = session.run("time.sleep(1000)", timeout=0.05)
+        done = run_briefly(session, "time.sleep(1000)", 0.05)
         self.assertEqual((done.timed_out, done.state_lost), (True, True))
         self.assertIn("did not react", done.error.message)
+
+    def test_a_stop_refuses_files_that_would_cost_the_host_far_more_than_their_size(self):
+        many_holes = """
+with open("/big", "wb", buffering=0) as file:
+    for index in range(65538):
+        os.pwrite(file.fileno(), b"x", index * 8192)
+    os.pwrite(file.fileno(), b"x", 1 << 38)
+"""
+        long_links = """
+os.remove("/big")
+for _ in range(15):
+    os.mkdir("d" * 250)
+    os.chdir("d" * 250)
+for index in range(72000):
+    open(f"{index}", "w").close() if index < 2 else os.link(f"{index % 2}", f"{index}")
+"""
+        with CLUSTER.sandbox(IMAGE) as box:
+            for code, why in ((many_holes, "/big.*holes"), (long_links, "paths")):
+                box.exec(["python3", "-c", "import os" + code])
+                with self.assertRaisesRegex(skiff.InvalidError, why):
+                    box.stop()
 
     def test_running_out_of_memory_is_named(self):
         with CLUSTER.sandbox(IMAGE, memory="64Mi") as box:
@@ -248,7 +278,11 @@ class Asynchronous(unittest.IsolatedAsyncioTestCase):
                     self.assertEqual(done.stdout, b"1\n")
             async with box.python("aio") as session:
                 self.assertEqual((await session.run("1 + 1")).value, "2")
-                self.assertTrue((await session.run("while True: pass", timeout=0.1)).timed_out)
+                for _ in range(SOON // 2):
+                    with contextlib.suppress(skiff.ExhaustedError):  # See run_briefly.
+                        done = await session.run("while True: pass", timeout=0.1)
+                        break
+                self.assertTrue(done.timed_out)
 
 
 if __name__ == "__main__":

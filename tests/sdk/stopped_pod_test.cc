@@ -18,7 +18,7 @@ corev1::Pod RunningSandboxPod(const SandboxOptions& options) {
   pod.mutable_spec()->set_node_name("node-1");
   corev1::ContainerStatus* status = pod.mutable_status()->add_container_statuses();
   status->set_name(kSandboxContainer);
-  status->set_image_id("sha256:1");
+  status->set_image_id("web@sha256:1");
   status->set_container_id("linux://1");
   status->mutable_state()->mutable_running();
   return pod;
@@ -32,7 +32,7 @@ TEST_CASE("AStoppedSandboxKeepsItsIdentityAndOnlyItsLatestChanges") {
   stopped = StoppedPodOf(*stopped, ChangesBlob('b'));
   REQUIRE(stopped.ok());
   CHECK(SandboxIdOf(stopped->metadata()) == "first");
-  CHECK(stopped->spec().containers(0).image() == "sha256:1");
+  CHECK(stopped->spec().containers(0).image() == "web@sha256:1");
   CHECK(InfoOfSandbox(*stopped).image == "web");
   CHECK(InfoOfSandbox(*stopped).state == SandboxInfo::State::kStopped);
   CHECK(client::DataInputsOf(stopped->metadata())->size() == 1);
@@ -53,6 +53,9 @@ TEST_CASE("AStoppedSandboxIsTiedToItsNodeOnlyIfItMustBe") {
     CHECK(stopped->spec().node_name().empty());
     CHECK(stopped->spec().has_affinity() == is_tied);
   }
+  corev1::Pod local = RunningSandboxPod({.image = "web"});
+  local.mutable_status()->mutable_container_statuses(0)->set_image_id("sha256:1");
+  CHECK(StoppedPodOf(local, ChangesBlob('a'))->spec().has_affinity());
 }
 
 TEST_CASE("APodPatchCannotMakeAStopLoseTheFiles") {

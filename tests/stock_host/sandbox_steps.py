@@ -1,7 +1,9 @@
 """Runs in the guest: python3 sandbox_steps.py KUBECONFIG STEP. A step fails by an exception."""
 
+import contextlib
 import socket
 import sys
+import time
 import urllib.request
 
 import skiff
@@ -93,7 +95,10 @@ def step_resume(cluster):
         equal(box.shell().run("cat /kept").stdout, b"files")
         box.set_lifetime(3)
         try:
-            box.exec(["sleep", "1000"], timeout=SOON)
+            deadline = time.monotonic() + SOON
+            while time.monotonic() < deadline:
+                with contextlib.suppress(skiff.UnavailableError):  # The node may report it late.
+                    box.exec(["sleep", "1000"], timeout=SOON)
         except skiff.SandboxEndedError as error:
             equal("lifetime" in str(error), True)
         else:

@@ -52,6 +52,7 @@ _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_list": (_V, _S, _S, _PV),
     "sandbox_set_lifetime": (_V, _L),
     "sandbox_stop": (_V,),
+    "sandbox_terminate": (_V,),
     "sandbox_resume": (_V, _L),
     "sandbox_usage": (_V, _PV),
     "sandbox_set_network": (_V, _S),

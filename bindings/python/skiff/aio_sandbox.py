@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
 import functools
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
@@ -118,7 +119,12 @@ class Sandbox:
         await self._call(self.sync.set_lifetime, seconds)
 
     async def stop(self) -> None:
-        await self._call(self.sync.stop)
+        # The upload may take long, so it gets a thread of its own.
+        own = concurrent.futures.ThreadPoolExecutor(1, "skiff-stop")
+        try:
+            await asyncio.wrap_future(own.submit(self.sync.stop))
+        finally:
+            own.shutdown(wait=False)
 
     async def resume(self, timeout: float | None = START_TIMEOUT) -> None:
         await self.sync._resume(self._io, Deadline(timeout))

@@ -91,6 +91,8 @@ class Sandbox:
         for forward in sandbox_ports.forwards_of(self._id):
             await io.call(forward.close)
         await _sandbox_lifecycle.terminate(self._client, io, self.name, self.namespace, self._id)
+        # The wait above holds no thread. This deals with a stop that is under way or was cut short.
+        await io.call(self._handle.call, lib.skiff_sandbox_terminate)
 
     def set_lifetime(self, seconds: float | None) -> None:
         """Makes the sandbox end this long from now. None removes the limit."""
@@ -108,6 +110,8 @@ class Sandbox:
 
     async def _resume(self, pool: IO, deadline: Deadline) -> None:
         with contextlib.suppress(errors.TimeoutError):
+            with contextlib.suppress(errors.SandboxStoppedError):  # An earlier resume has failed.
+                return await pool.call(self._handle.call, lib.skiff_sandbox_resume, 0)
             return await pool.call(self._handle.call, lib.skiff_sandbox_resume, 0)
         # This only waits; the second call reports the outcome.
         with contextlib.suppress(errors.SkiffError):
@@ -242,7 +246,7 @@ class Sandbox:
 
     def copy_out(self, path: Path, local_path: Path, *, user: int | str | None = None,
                  max_bytes: int | None = MAX_BYTES) -> list[str]:
-        """Copies a file or a tree to `local_path`, as copy_in does. Returns what it skipped:
+        """Copies a file or a tree to exactly `local_path`. Returns what it skipped:
         special files, and links that could lead out of `local_path`."""
         return list(self._handle.ask(lib.skiff_sandbox_copy_out, _path(path), _path(local_path),
                                      options(user=user, maxBytes=_limit(max_bytes))))

@@ -40,10 +40,16 @@ class _Cell:
         self._pointer = session.open(lib.skiff_session_start, code, len(code), encoded_options)
         self._lock = threading.Lock()
         self._event = CellEvent()
+        self._is_closed = False
 
     def close(self) -> None:
-        with self._lock:
-            lib.skiff_cell_free(ctypes.byref(self._pointer))
+        """Does not wait for a thread in `next`, which frees the cell when it returns."""
+        self._is_closed = True
+        if self._lock.acquire(blocking=False):
+            try:
+                lib.skiff_cell_free(ctypes.byref(self._pointer))
+            finally:
+                self._lock.release()
 
     def fileno(self) -> int:
         return int(self._event.fd)
@@ -57,6 +63,13 @@ class _Cell:
         return ctypes.string_at(data, size.value)
 
     def next(self, timeout_ms: int) -> Output | CellResult | None:
+        try:
+            return self._next(timeout_ms)
+        finally:
+            if self._is_closed:
+                self.close()
+
+    def _next(self, timeout_ms: int) -> Output | CellResult | None:
         with self._lock:
             event = self._event
             call(lib.skiff_cell_next, self._pointer, timeout_ms, ctypes.byref(event))

@@ -9,9 +9,33 @@
 #include "apiserver/admission/mutating_policy.h"
 #include "apiserver/admission/node_restriction.h"
 #include "apiserver/admission/signer_rights.h"
+#include "base/sandbox_marks.h"
 #include "base/status.h"
 
 namespace skiff::apiserver {
+namespace {
+
+absl::Status CheckStopJournal(const AdmissionRequest& request,
+                              const google::protobuf::Message* object) {
+  if (object == nullptr || request.resource->resource != "secrets" ||
+      !request.resource->group.empty()) {
+    return absl::OkStatus();
+  }
+  const auto& secret = static_cast<const corev1::Secret&>(*object);
+  if (!secret.metadata().labels().contains(kStopJournalLabel)) return absl::OkStatus();
+  Attributes asked;
+  asked.user = &request.user;
+  asked.verb = "create";
+  asked.version = "v1";
+  asked.resource = "pods";
+  asked.name_space = request.name_space;
+  if (request.authorizer.Authorize(asked).allowed()) return absl::OkStatus();
+  return api::Forbidden(
+      *request.resource, request.name,
+      std::string("only a user who may create pods can write the label ") + kStopJournalLabel);
+}
+
+}  // namespace
 
 namespace {
 
@@ -61,6 +85,7 @@ AdmissionPlugins DefaultAdmission(AdmissionPlugins own) {
       {"PodCertificateSigning", nullptr, CheckPodCertificateSigning, /*all_paths=*/true},
       {"ClusterTrustBundleAttest", nullptr, CheckTrustBundleAttest},
       {"CertificateSubjectRestriction", nullptr, CheckCertificateSubject},
+      {"SandboxStopJournal", nullptr, CheckStopJournal},
       {"RoleGrants", nullptr, CheckRoleGrants},
   };
   std::move(own.begin(), own.end(), std::back_inserter(out));

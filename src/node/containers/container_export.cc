@@ -19,7 +19,10 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "node/volumes/sized_volume.h"
+#include "runtime/image/digest.h"
+#include "runtime/image/image_index.h"
 #include "runtime/image/manifest.h"
+#include "runtime/image/staging.h"
 #include "runtime/image/tree_packer.h"
 #include "runtime/linux/head/session_protocol.h"
 
@@ -170,6 +173,29 @@ absl::Status SendLoadedImages(const ContainerExport& request, ExportChannel* cha
   return absl::NotFoundError("the node has no image layer " + request.layer);
 }
 
+// Makes the image ID of the container's status resolve from now on, wherever the image's names
+// move.
+absl::Status HoldImage(const ContainerExport& request, const std::string& id,
+                       const std::string& config) {
+  const std::string name = absl::StrCat(runtime::kHeldImagePrefix, runtime::DigestHex(id));
+  const auto resolves = [&](const std::string& reference) {
+    return request.images->Find(reference).value_or(runtime::Image()).id == id;
+  };
+  runtime::NewImage held;
+  if (absl::StrContains(request.image_id, '@') && !resolves(request.image_id)) {
+    held.aliases = {request.image_id};
+  }
+  if (held.aliases.empty() && resolves(name)) return absl::OkStatus();
+  const runtime::Image image = request.images->Find(id).value_or(runtime::Image());
+  held.config = config;
+  held.names = {name};
+  held.pulled = image.pulled;
+  held.credential_keys.assign(image.credential_keys.begin(), image.credential_keys.end());
+  SKIFF_ASSIGN_OR_RETURN(const auto store, runtime::ImageStore::Open(request.images->dir()));
+  SKIFF_ASSIGN_OR_RETURN(const auto staging, store->NewStaging());
+  return store->Commit(*staging, {held}).status();
+}
+
 absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) {
   if (!request.local_path_dir.empty()) {
     return request.container == kExportImages ? SendLoadedImages(request, channel)
@@ -179,6 +205,7 @@ absl::Status SendExport(const ContainerExport& request, ExportChannel* channel) 
   SKIFF_ASSIGN_OR_RETURN(const runtime::ContainerChanges files, find());
   SKIFF_ASSIGN_OR_RETURN(const std::string config, request.images->ReadConfig(files.image_id));
   if (request.layer == kExportChanges) {
+    SKIFF_RETURN_IF_ERROR(Annotate(HoldImage(request, files.image_id, config), "keep its image"));
     SKIFF_RETURN_IF_ERROR(SendTree(files.changes_dir, {.keep_holes = true}, request, channel));
   } else if (request.layer.empty()) {
     channel->Send(absl::StrCat(config.size(), "\n", config));
@@ -212,7 +239,8 @@ ProcessSink InSessionFrames(ProcessSink sink) {
     send(from, SessionFrameOf(kFrameData, data));
   };
   framed.on_end = [sink = std::move(sink), total](const absl::StatusOr<int>& end) {
-    const std::string why = absl::StrCat(EIO, " ", end.status().message().substr(0, 4096));
+    const int error = absl::IsInvalidArgument(end.status()) ? EINVAL : EIO;
+    const std::string why = absl::StrCat(error, " ", end.status().message().substr(0, 4096));
     sink.on_output(Output::kStdout, end.ok() ? SessionFrameOf(kFrameOk, absl::StrCat(*total))
                                              : SessionFrameOf(kFrameFailure, why));
     sink.on_end(0);

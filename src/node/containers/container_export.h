@@ -23,7 +23,8 @@ namespace skiff::node {
 inline constexpr char kExportVolume[] = "volume";
 inline constexpr char kExportSizedVolume[] = "sized-volume";
 inline constexpr char kExportImages[] = "images";
-// As the `layer` of a container: only the tar of its changes, without the image's config.
+// As the `layer` of a container: only the tar of its changes, without the image's config. The
+// node then keeps the image, because the changes fit no other.
 inline constexpr char kExportChanges[] = "changes";
 
 // Returns a sink that passes an export on to `sink` in the frames of kSandboxChangesWord.
@@ -41,6 +42,7 @@ struct ContainerExport {
   const std::atomic<bool>* node_running = nullptr;
   Executor* reply_on = nullptr;
   std::string local_path_dir = {};  // Set only without a pod.
+  std::string image_id = {};        // As in the container's status.
 };
 
 void RunContainerExport(const ContainerExport& request, ProcessSink sink, ProcessStarted started);

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "api/containers.h"
 #include "api/time.h"
 #include "base/backoff.h"
+#include "base/sandbox_marks.h"
 #include "node/pods/pod_refusal.h"
 #include "node/pods/resize.h"
 #include "node/pods/run_pod.h"
@@ -334,10 +336,24 @@ bool Restarts(const corev1::Pod& pod, const corev1::Container& container, bool i
   return api::RunsAgain(container, pod.spec(), end.exit_code);
 }
 
+static absl::Time ActiveDeadlineOf(const corev1::Pod& pod) {
+  if (!pod.spec().has_active_deadline_seconds() || !pod.status().has_start_time()) {
+    return absl::InfiniteFuture();
+  }
+  int64_t seconds = pod.spec().active_deadline_seconds();
+  const auto& statuses = pod.status().container_statuses();
+  const auto given = pod.metadata().annotations().find(kStartDeadlineAnnotation);
+  int64_t to_start = 0;
+  if (given != pod.metadata().annotations().end() && absl::SimpleAtoi(given->second, &to_start) &&
+      std::all_of(statuses.begin(), statuses.end(),
+                  [](const auto& status) { return status.container_id().empty(); })) {
+    seconds = std::min(seconds, to_start);
+  }
+  return api::ToAbsl(pod.status().start_time()) + absl::Seconds(seconds);
+}
+
 bool DeadlineExceeded(const corev1::Pod& pod, absl::Time now) {
-  return pod.spec().has_active_deadline_seconds() && pod.status().has_start_time() &&
-         now >= api::ToAbsl(pod.status().start_time()) +
-                    absl::Seconds(pod.spec().active_deadline_seconds());
+  return now >= ActiveDeadlineOf(pod);
 }
 
 bool IsFinished(const corev1::Pod& pod, const std::optional<runtime::PodState>& state,
@@ -390,8 +406,7 @@ PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& 
     return plan;
   }
   if (pod.spec().has_active_deadline_seconds() && pod.status().has_start_time()) {
-    plan.wake_at = api::ToAbsl(pod.status().start_time()) +
-                   absl::Seconds(pod.spec().active_deadline_seconds());
+    plan.wake_at = ActiveDeadlineOf(pod);
   }
   plan.wake_at = std::min(plan.wake_at, RunDeadline(pod, state));
   // First, for they may be there to see why the others do not start.

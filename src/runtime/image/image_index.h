@@ -16,6 +16,10 @@
 
 namespace skiff::runtime {
 
+// With the hexadecimal ID as its tag, the name that keeps the image of a stopped sandbox. Such an
+// image is removed only on request.
+inline constexpr char kHeldImagePrefix[] = "skiff.local/stopped-sandboxes:";
+
 struct ImageName {
   std::string id;
   bool alias = false;   // A digest that finds the image but that nobody chose as its name.

@@ -101,6 +101,10 @@ std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
   return ids;
 }
 
+bool IsHeldImage(const ImageIndex& index, const std::string& id) {
+  return index.names().contains(absl::StrCat(kHeldImagePrefix, DigestHex(id)));
+}
+
 void EraseNamesOf(const std::string& id, ImageIndex* index) {
   std::erase_if(index->names(), [&](const auto& each) { return each.second.id == id; });
 }
@@ -344,7 +348,7 @@ absl::StatusOr<std::vector<Image>> ImageStore::Prune(bool loaded_too) {
   std::vector<Image> removed;
   SKIFF_RETURN_IF_ERROR(Forget([&](ImageIndex* index, const std::set<std::string>& in_use) {
     for (Image& image : List()) {
-      if (in_use.contains(image.id)) continue;
+      if (in_use.contains(image.id) || (!loaded_too && IsHeldImage(*index, image.id))) continue;
       if (!loaded_too && !image.pulled && !image.references.empty()) continue;
       EraseNamesOf(image.id, index);
       removed.push_back(std::move(image));
@@ -372,7 +376,8 @@ absl::StatusOr<std::vector<Image>> ImageStore::Collect(absl::Time unused_since,
     const std::string& id = candidate.second;
     SKIFF_RETURN_IF_ERROR(Forget([&](ImageIndex* index, const std::set<std::string>& in_use) {
       auto image = ReadImage(*index, id);
-      if (image.ok() && image->pulled && !in_use.contains(id) && last_used(id) < unused_since) {
+      if (image.ok() && image->pulled && !in_use.contains(id) && !IsHeldImage(*index, id) &&
+          last_used(id) < unused_since) {
         EraseNamesOf(id, index);
         removed.push_back(*std::move(image));
       }

@@ -40,6 +40,9 @@ constexpr size_t kPackedPieceBytes = 256 << 10;
 constexpr int64_t kMostHoleBytes = int64_t{1} << 30;
 constexpr int64_t kOverflowId = 65534;
 constexpr size_t kMostSparseExtents = 1 << 16;
+// With `keep_holes`, these bound the time and the memory that a container's files can cost.
+constexpr int64_t kMostSkippedHoleBytes = int64_t{1} << 40;
+constexpr size_t kMostPathBytes = 256 << 20;
 
 using PackedEntry = std::unique_ptr<archive_entry, void (*)(archive_entry*)>;
 
@@ -229,12 +232,15 @@ class TreePacker::State {
         return absl::OkStatus();
       }
       SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> names, SortedNamesIn(std::move(fd)));
-      for (auto it = names.rbegin(); it != names.rend(); ++it) pending_.push_back(prefix + *it);
+      for (auto it = names.rbegin(); it != names.rend(); ++it) {
+        SKIFF_RETURN_IF_ERROR(CountPath(pending_.emplace_back(prefix + *it)));
+      }
       return absl::OkStatus();
     }
     if (info.st_nlink > 1 && options_.source != Source::kUserFiles) {
       const auto [first, is_new] = links_.emplace(std::pair(info.st_dev, info.st_ino), name);
       if (!is_new) {
+        SKIFF_RETURN_IF_ERROR(CountPath(first->second));
         archive_entry_set_hardlink(entry.get(), first->second.c_str());
         return Write(entry);
       }
@@ -244,8 +250,26 @@ class TreePacker::State {
     left_bytes_ = file_bytes_ = info.st_size;
     extents_ = {{0, info.st_size}};
     if (IsVolume() || options_.keep_holes) FindExtents(fd.get(), entry.get());
+    if (options_.keep_holes) SKIFF_RETURN_IF_ERROR(CountExtents(fd.get(), info));
     file_ = std::move(fd);
     return Write(entry);
+  }
+
+  absl::Status CountPath(const std::string& path) {
+    path_bytes_ += path.size();
+    if (!options_.keep_holes || path_bytes_ <= kMostPathBytes) return absl::OkStatus();
+    return absl::InvalidArgumentError("the paths of the files add up to more than 256 MiB");
+  }
+
+  absl::Status CountExtents(int fd, const struct stat& info) {
+    int64_t holes = file_bytes_;
+    for (const auto& [begin, end] : extents_) holes -= end - begin;
+    skipped_hole_bytes_ += std::min(holes, kMostSkippedHoleBytes + 1);
+    if (skipped_hole_bytes_ > kMostSkippedHoleBytes) {
+      return absl::InvalidArgumentError("with this sparse file, the holes exceed 1 TiB: delete it");
+    }
+    // The last of too many extents includes the remaining holes.
+    return extents_.size() > kMostSparseExtents ? CountHoles(fd, info) : absl::OkStatus();
   }
 
   // Describes the holes of a sparse file in its entry, so that they take no space in the tar.
@@ -353,6 +377,8 @@ class TreePacker::State {
   int64_t file_bytes_ = 0;
   int64_t left_bytes_ = 0;
   int64_t hole_bytes_ = 0;
+  int64_t skipped_hole_bytes_ = 0;
+  size_t path_bytes_ = 0;
   std::string buffer_ = std::string(kPackedPieceBytes, '\0');
   bool started_ = false;
   bool ended_ = false;

@@ -37,10 +37,9 @@ struct SandboxIdentity {
   absl::StatusOr<corev1::Pod> GetPodAcrossStop() const {
     absl::StatusOr<corev1::Pod> pod = link->GetPod();
     if (!absl::IsNotFound(pod.status())) return pod;
-    const absl::Status asked = link->WithCluster([this](Cluster& cluster) {
-      FinishInterruptedStops(cluster, name_space);
-      return absl::OkStatus();
-    });
+    const absl::Status asked = link->WithCluster(
+        [this](Cluster& cluster) { return FinishInterruptedStops(cluster, name_space, name); });
+    if (absl::IsFailedPrecondition(asked)) return asked;
     return asked.ok() ? link->GetPod() : pod;
   }
 
@@ -54,6 +53,7 @@ struct SandboxIdentity {
       if (pod.ok() ? SandboxIdOf(pod->metadata()) != id : absl::IsNotFound(pod.status())) {
         return SandboxEnded(absl::StrCat("sandbox ", name, " has ended: its pod was deleted"));
       }
+      if (absl::IsFailedPrecondition(pod.status())) return pod.status();
       if (!pod.ok()) break;
       absl::Status state = StateOfSandbox(*pod);
       if (absl::IsAborted(state)) return state;
@@ -289,8 +289,14 @@ class PodSandbox final : public Sandbox {
 
   absl::Status Stop() override {
     return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
-      SKIFF_ASSIGN_OR_RETURN(const corev1::Pod pod,
-                             CurrentSandboxPod(cluster, identity_.ref(), identity_.id));
+      const auto current = [&] {
+        return CurrentSandboxPod(cluster, identity_.ref(), identity_.id);
+      };
+      SKIFF_ASSIGN_OR_RETURN(corev1::Pod pod, current());
+      if (!HasStoppedGate(pod) && !UnrestoredBlobOf(pod).empty()) {
+        SKIFF_RETURN_IF_ERROR(identity_.Explain(UndoResume(cluster, pod)));
+        SKIFF_ASSIGN_OR_RETURN(pod, current());
+      }
       if (IsStoppedSandbox(pod)) return absl::OkStatus();
       SKIFF_RETURN_IF_ERROR(StateOfSandbox(pod));
       identity_.link->Follow(pod);
@@ -332,7 +338,16 @@ class PodSandbox final : public Sandbox {
     return identity_.link->SaveImage(name);
   }
 
-  absl::Status Terminate() override { return identity_.link->DeletePod(); }
+  absl::Status Terminate() override {
+    SKIFF_RETURN_IF_ERROR(identity_.link->DeletePod());
+    if (identity_.link->IsPlain()) return absl::OkStatus();
+    const absl::Status discarded = identity_.link->WithCluster([&](Cluster& cluster) {
+      return DiscardStopJournals(cluster, identity_.ref(), identity_.id);
+    });
+    if (absl::IsUnimplemented(discarded)) return absl::OkStatus();
+    SKIFF_RETURN_IF_ERROR(discarded);
+    return identity_.link->DeletePod();  // A stop may have replaced the pod meanwhile.
+  }
 
  private:
   static absl::Status StatusIn(const absl::Status& status) { return status; }
@@ -380,11 +395,19 @@ class PodSandbox final : public Sandbox {
     SKIFF_ASSIGN_OR_RETURN(ClusterAccess* const access, ClusterAccess::Of(&cluster));
     SKIFF_RETURN_IF_ERROR(Annotate(access->Blobs().status(), action));
     SKIFF_RETURN_IF_ERROR(Annotate(cluster.ListUploads(identity_.name_space).status(), action));
-    SKIFF_RETURN_IF_ERROR(InSession([](SessionStream stream) { return HaltSandbox(stream); }));
+    SKIFF_RETURN_IF_ERROR(Annotate(CheckStoppedPodIsAdmitted(cluster, pod), action));
+    const ShimAccess shim = identity_.Shim();
+    SKIFF_ASSIGN_OR_RETURN(SessionStream halt, shim.open());
+    MarkForFork(halt.fd(), OnFork::kReplace);
+    SKIFF_RETURN_IF_ERROR(identity_.Explain(HaltSandbox(halt)));
     absl::StatusOr<UniqueFd> changes = identity_.link->OpenChanges();
-    if (!changes.ok()) return identity_.Diagnose(changes.status());
+    if (!changes.ok()) {
+      ReleaseSandbox(halt);
+      return identity_.Diagnose(changes.status());
+    }
     const absl::Status stored =
         StoreAndStopSandbox(cluster, pod, SessionStream(*std::move(changes)));
+    if (!stored.ok()) ReleaseSandbox(halt);
     return absl::IsUnavailable(stored) ? identity_.Diagnose(stored) : Annotate(stored, action);
   }
 

@@ -56,4 +56,8 @@ absl::Status HaltSandbox(SessionStream& stream) {
   return AskShim(stream, SessionRequest("halt"), "stop").status();
 }
 
+void ReleaseSandbox(SessionStream& stream) {
+  if (stream.Send(kFrameDataEnd).ok()) stream.Receive().IgnoreError();
+}
+
 }  // namespace skiff::sdk

@@ -14,7 +14,10 @@ absl::Status CheckNewLifetime(const corev1::Pod& pod, absl::Duration lifetime, a
 
 absl::Status SetSandboxLifetime(SessionStream& stream, absl::Duration lifetime);
 absl::StatusOr<SandboxUsage> ReadSandboxUsage(SessionStream& stream);
-// Kills every process but the first, and waits until they are gone.
+// Kills every process but the first, and waits until they are gone. While `stream` is open, the
+// lifetime does not run, and commands and file calls are refused.
 absl::Status HaltSandbox(SessionStream& stream);
+// Lets a halted sandbox go on, and waits until it does.
+void ReleaseSandbox(SessionStream& stream);
 
 }  // namespace skiff::sdk

@@ -14,6 +14,7 @@
 #include "api/pod_isolation.h"
 #include "api/time.h"
 #include "base/sandbox_changes.h"
+#include "base/sandbox_marks.h"
 #include "base/sandbox_words.h"
 #include "base/status.h"
 #include "runtime/linux/head/session_protocol.h"
@@ -21,6 +22,7 @@
 #include "sdk/files/uploads.h"
 #include "sdk/jobs/run_plan.h"
 #include "sdk/sandboxes/plain_session.h"
+#include "sdk/sandboxes/stopped_pod.h"
 #include "sdk/shim/session_stream.h"
 
 namespace skiff::sdk {
@@ -131,7 +133,7 @@ absl::Status SetSandboxFiles(const SandboxOptions& options, bool portable,
   for (const auto& [given, upload] : options.files) {
     const absl::StatusOr<std::string> path = CleanRunPath("the path", given);
     SKIFF_RETURN_IF_ERROR(WithoutRunPrefix(path.status()));
-    if (given.starts_with('~') || *path == kSandboxChangesPath) {
+    if (given == "~" || given.starts_with("~/") || *path == kSandboxChangesPath) {
       return absl::InvalidArgumentError(
           absl::StrCat("the path ", api::JsonString(given), " is reserved or begins with ~"));
     }
@@ -181,8 +183,9 @@ absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, 
   const absl::Duration longest = absl::Seconds(INT32_MAX);
   // The kubelet's deadline includes the image pull. It backs up the image's `sleep`.
   if (options.lifetime + options.start_timeout < longest) {
-    spec->set_active_deadline_seconds(
-        portable ? WholeSeconds(options.lifetime + options.start_timeout) : kNoSandboxDeadline);
+    const int64_t seconds = WholeSeconds(options.lifetime + options.start_timeout);
+    spec->set_active_deadline_seconds(portable ? seconds : kNoSandboxDeadline);
+    if (!portable) (*meta->mutable_annotations())[kStartDeadlineAnnotation] = absl::StrCat(seconds);
   }
   SKIFF_RETURN_IF_ERROR(SetSandboxContainer(
       options, portable, options.lifetime < longest ? WholeSeconds(options.lifetime) : 0,
@@ -240,9 +243,8 @@ const std::string& SandboxIdOf(const metav1::ObjectMeta& pod) {
 }
 
 bool IsStoppedSandbox(const corev1::Pod& pod) {
-  return !pod.metadata().has_deletion_timestamp() &&
-         absl::c_any_of(pod.spec().scheduling_gates(),
-                        [](const auto& gate) { return gate.name() == kSandboxStoppedGate; });
+  const absl::Status state = StateOfSandbox(pod);
+  return absl::IsAborted(state) && ReasonOfSandboxError(state) == "SandboxStopped";
 }
 
 SandboxInfo InfoOfSandbox(const corev1::Pod& pod) {
@@ -257,6 +259,7 @@ SandboxInfo InfoOfSandbox(const corev1::Pod& pod) {
   const absl::Status state = StateOfSandbox(pod);
   if (state.ok() || IsStoppedSandbox(pod)) {
     info.state = state.ok() ? SandboxInfo::State::kRunning : SandboxInfo::State::kStopped;
+    if (!HasStoppedGate(pod)) info.detail = std::string(state.message());
     return info;
   }
   info.state = absl::IsAborted(state) ? SandboxInfo::State::kEnded : SandboxInfo::State::kStarting;
@@ -264,7 +267,7 @@ SandboxInfo InfoOfSandbox(const corev1::Pod& pod) {
   return info;
 }
 
-absl::Status StateOfSandbox(const corev1::Pod& pod) {
+static absl::Status StateOfSandboxPod(const corev1::Pod& pod) {
   const std::string& name = pod.metadata().name();
   if (!pod.metadata().labels().contains(kSandboxLabel) || pod.spec().containers().empty()) {
     return absl::InvalidArgumentError(absl::StrCat("pod ", name, " is not a sandbox"));
@@ -273,7 +276,7 @@ absl::Status StateOfSandbox(const corev1::Pod& pod) {
     return SandboxEnded(absl::StrCat("sandbox ", name, " has ended: ", why));
   };
   if (pod.metadata().has_deletion_timestamp()) return ended("its pod was deleted");
-  if (IsStoppedSandbox(pod)) {
+  if (HasStoppedGate(pod)) {
     return AbortedBecause("SandboxStopped",
                           absl::StrCat("sandbox ", name, " is stopped: resume it"));
   }
@@ -303,6 +306,18 @@ absl::Status StateOfSandbox(const corev1::Pod& pod) {
     if (reason == final) return absl::InvalidArgumentError(text);
   }
   return absl::UnavailableError(text);
+}
+
+absl::Status StateOfSandbox(const corev1::Pod& pod) {
+  absl::Status state = StateOfSandboxPod(pod);
+  if (state.ok() || absl::IsUnavailable(state) || HasStoppedGate(pod) ||
+      UnrestoredBlobOf(pod).empty()) {
+    return state;
+  }
+  // The pod has the only copy of the files, so it must not look like the record of an ended one.
+  return AbortedBecause("SandboxStopped",
+                        absl::StrCat("cannot resume sandbox ", pod.metadata().name(),
+                                     ", which stays stopped: ", state.message()));
 }
 
 }  // namespace skiff::sdk

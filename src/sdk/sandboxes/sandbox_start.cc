@@ -29,7 +29,7 @@ absl::StatusOr<api::ObjectPtr> AwaitSandbox(Cluster& cluster, Objects& objects,
   };
   absl::Status waited = objects.WaitUntil(ref, has_settled, "the start", timeout);
   if (absl::IsNotFound(waited)) {
-    FinishInterruptedStops(cluster, ref.name_space);
+    SKIFF_RETURN_IF_ERROR(FinishInterruptedStops(cluster, ref.name_space, ref.name));
     waited = objects.WaitUntil(ref, has_settled, "the start", timeout);
   }
   if (!absl::IsDeadlineExceeded(waited)) SKIFF_RETURN_IF_ERROR(waited);

@@ -2,24 +2,32 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
+#include "api/container_annotations.h"
 #include "api/json_value.h"
 #include "api/time.h"
+#include "base/rng.h"
+#include "base/sandbox_marks.h"
 #include "base/status.h"
 #include "client/run_data.h"
 #include "http/client.h"
 #include "sdk/files/uploads.h"
 #include "sdk/sandboxes/stopped_pod.h"
+#include "sdk/waits/cluster_access.h"
 #include "sdk/waits/operation.h"
 
 namespace skiff::sdk {
 namespace {
 
-// The label of a journal. Its value is the UID of the pod that is being replaced.
-constexpr char kStopJournalLabel[] = "skiff.dev/stopping-sandbox";
+// A random value on the old pod, by which each attempt to replace it changes its version.
+constexpr char kStopAttemptAnnotation[] = "skiff.dev/stop-attempt";
+constexpr int kMostStopAttempts = 50;
+constexpr absl::Duration kLongestStopGap = absl::Seconds(2);
 constexpr char kStopJournalPodKey[] = "pod";
 constexpr absl::Duration kStopJournalTtl = absl::Hours(7 * 24);
 // A ResourceQuota may count the deleted pod for a moment longer.
@@ -55,14 +63,15 @@ absl::StatusOr<ObjectRef> WriteStopJournal(Cluster& cluster, const corev1::Pod& 
   return ObjectRef{"secrets", name_space, created.Member("metadata").TextOf("name")};
 }
 
-// Deletes exactly this pod, at once. Returns the HTTP status code.
+// Deletes exactly this version of the pod, at once. Returns the HTTP status code.
 absl::StatusOr<int> ForceDeleteSandboxPod(Cluster& cluster, const metav1::ObjectMeta& pod) {
   SKIFF_ASSIGN_OR_RETURN(
       const ApiResponse response,
       cluster.Request(
           {"DELETE", absl::StrCat("/api/v1/namespaces/", pod.namespace_(), "/pods/", pod.name()),
            absl::StrCat(R"({"kind":"DeleteOptions","apiVersion":"v1","gracePeriodSeconds":0,)",
-                        R"("preconditions":{"uid":)", api::JsonString(pod.uid()), "}}")}));
+                        R"("preconditions":{"uid":)", api::JsonString(pod.uid()),
+                        R"(,"resourceVersion":)", api::JsonString(pod.resource_version()), "}}")}));
   return response.status;
 }
 
@@ -71,39 +80,124 @@ absl::Status CreateStoppedPod(Cluster& cluster, const std::string& manifest,
   const http::Cancellation sleeper;
   for (const WaitDeadline deadline(kLongestQuotaLag);; sleeper.Sleep(absl::Milliseconds(50))) {
     absl::Status created = cluster.Create(manifest, name_space).status();
-    if (!absl::IsPermissionDenied(created) || deadline.passed()) return created;
+    if (!absl::StrContains(created.message(), "quota") || deadline.passed()) return created;
   }
 }
 
-absl::Status ReplaceByStoppedPod(Cluster& cluster, const corev1::Pod& old,
-                                 const std::string& blob) {
-  SKIFF_ASSIGN_OR_RETURN(const corev1::Pod stopped, StoppedPodOf(old, blob));
+struct StopJournal {
+  ObjectRef secret;
+  std::string old_uid;
   std::string manifest;
-  api::EncodeJson(stopped, {.kind = "Pod", .api_version = "v1"}, &manifest);
-  SKIFF_ASSIGN_OR_RETURN(const ObjectRef journal, WriteStopJournal(cluster, old, manifest, blob));
-  SKIFF_ASSIGN_OR_RETURN(const int code, ForceDeleteSandboxPod(cluster, old.metadata()));
-  if (code >= 500) return absl::UnavailableError(absl::StrCat("deleting its pod: HTTP ", code));
-  if (code < 300) {
-    const absl::Status created = CreateStoppedPod(cluster, manifest, journal.name_space);
-    if (!created.ok() && !absl::IsAlreadyExists(created)) {
-      return Annotate(created, absl::StrCat("its files are kept for a week by the Secret ",
-                                            journal.name, ", and resuming it tries again"));
+  corev1::Pod stopped;
+};
+
+std::vector<StopJournal> ListStopJournals(Cluster& cluster, const std::string& name_space) {
+  std::vector<StopJournal> journals;
+  const auto json = cluster.List({"secrets", name_space, kStopJournalLabel, ""});
+  auto list = json.ok() ? api::JsonValue::Parse(*json) : json.status();
+  if (!list.ok() || list->Member("items").items().empty()) return journals;
+  // Another Kubernetes does not check who writes a journal.
+  const auto access = ClusterAccess::Of(&cluster);
+  if (!access.ok() || !(*access)->Blobs().ok()) return journals;
+  for (const api::JsonValue& item : list->Member("items").items()) {
+    corev1::Secret secret;
+    if (!api::DecodeJson(item.ToString(), &secret).ok()) continue;
+    metav1::ObjectMeta& meta = *secret.mutable_metadata();
+    StopJournal journal{{"secrets", meta.namespace_(), meta.name()},
+                        (*meta.mutable_labels())[kStopJournalLabel],
+                        (*secret.mutable_data())[kStopJournalPodKey],
+                        {}};
+    if (api::DecodeJson(journal.manifest, &journal.stopped).ok() &&
+        journal.stopped.metadata().namespace_() == meta.namespace_() &&
+        HasStoppedGate(journal.stopped)) {
+      journals.push_back(std::move(journal));
     }
   }
-  // Another client may have stopped or terminated the sandbox meanwhile, or taken its name.
-  const auto now = ReadSandboxPod(cluster, RefOfSandboxPod(old));
-  const bool is_same = now.ok() && SandboxIdOf(now->metadata()) == SandboxIdOf(old.metadata());
-  if (code < 300 && now.ok() && !is_same) {
-    return absl::AlreadyExistsError(
-        absl::StrCat("another pod has taken its name; its files are kept for a week by the Secret ",
-                     journal.name));
+  return journals;
+}
+
+std::vector<StopJournal> StopJournalsOf(Cluster& cluster, const ObjectRef& ref,
+                                        const std::string& id) {
+  std::vector<StopJournal> journals = ListStopJournals(cluster, ref.name_space);
+  std::erase_if(journals,
+                [&](const auto& each) { return SandboxIdOf(each.stopped.metadata()) != id; });
+  return journals;
+}
+
+absl::Status DeleteStopJournals(Cluster& cluster, const std::vector<StopJournal>& journals) {
+  for (const StopJournal& journal : journals) {
+    const absl::Status deleted = cluster.Delete(journal.secret);
+    if (!absl::IsNotFound(deleted)) SKIFF_RETURN_IF_ERROR(deleted);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status KeptByJournal(const std::string& name, const ObjectRef& journal,
+                           absl::string_view why) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("the pod of the stopped sandbox ", name, " cannot be created: ", why,
+                   "; its files are kept for a week by the Secret ", journal.name,
+                   ", and each call tries again"));
+}
+
+// Returns false if the pod has changed since it was read.
+absl::StatusOr<bool> TryToReplacePod(Cluster& cluster, const corev1::Pod& old,
+                                     const std::string& blob) {
+  const ObjectRef ref = RefOfSandboxPod(old);
+  const std::string& id = SandboxIdOf(old.metadata());
+  SKIFF_ASSIGN_OR_RETURN(corev1::Pod stopped, StoppedPodOf(old, blob));
+  stopped.mutable_metadata()->mutable_annotations()->erase(kStopAttemptAnnotation);
+  std::string manifest;
+  api::EncodeJson(stopped, {.kind = "Pod", .api_version = "v1"}, &manifest);
+  const std::vector<StopJournal> earlier = StopJournalsOf(cluster, ref, id);
+  const absl::StatusOr<std::string> patched = cluster.Patch(
+      ref, absl::StrCat(R"({"metadata":{"resourceVersion":)",
+                        api::JsonString(old.metadata().resource_version()), R"(,"annotations":{")",
+                        kStopAttemptAnnotation, R"(":")", Rng::FromSystem().Next(), R"("}}})"));
+  if (absl::IsAborted(patched.status()) || absl::IsNotFound(patched.status())) return false;
+  SKIFF_RETURN_IF_ERROR(patched.status());
+  corev1::Pod marked;
+  SKIFF_RETURN_IF_ERROR(api::DecodeJson(*patched, &marked));
+  SKIFF_RETURN_IF_ERROR(DeleteStopJournals(cluster, earlier));
+  SKIFF_ASSIGN_OR_RETURN(const ObjectRef journal, WriteStopJournal(cluster, old, manifest, blob));
+  // After these two errors the pod may be gone, so the journal stays.
+  SKIFF_ASSIGN_OR_RETURN(const int code, ForceDeleteSandboxPod(cluster, marked.metadata()));
+  if (code >= 500) return absl::UnavailableError(absl::StrCat("deleting its pod: HTTP ", code));
+  if (code >= 300) {
+    cluster.Delete(journal).IgnoreError();
+    if (code == 404 || code == 409) return false;
+    return absl::PermissionDeniedError(absl::StrCat("deleting its pod was refused: HTTP ", code));
+  }
+  const absl::Status created = CreateStoppedPod(cluster, manifest, ref.name_space);
+  if (!created.ok()) {
+    // Another client may have created the pod from this journal.
+    const auto now = ReadSandboxPod(cluster, ref);
+    if (!now.ok() || SandboxIdOf(now->metadata()) != id ||
+        api::PodAnnotation(*now, client::kRunDataAnnotation) !=
+            api::PodAnnotation(stopped, client::kRunDataAnnotation)) {
+      return KeptByJournal(ref.name, journal, created.message());
+    }
   }
   cluster.Delete(journal).IgnoreError();
-  if (code < 300 || (is_same && now->metadata().uid() != old.metadata().uid())) {
-    return absl::OkStatus();
+  return true;
+}
+
+// An empty `blob` stands for the one that the pod has not restored.
+absl::Status ReplaceByStoppedPod(Cluster& cluster, const corev1::Pod& pod,
+                                 const std::string& blob) {
+  const http::Cancellation sleeper;
+  for (int i = 0; i < kMostStopAttempts; ++i) {
+    // Labels and rules may have changed, or another client may have been faster.
+    SKIFF_ASSIGN_OR_RETURN(const corev1::Pod now, CurrentSandboxPod(cluster, RefOfSandboxPod(pod),
+                                                                    SandboxIdOf(pod.metadata())));
+    if (now.metadata().has_deletion_timestamp()) return SandboxEnded("its pod was deleted");
+    const std::string files = blob.empty() ? UnrestoredBlobOf(now) : blob;
+    if (now.metadata().uid() != pod.metadata().uid() || files.empty()) return absl::OkStatus();
+    SKIFF_ASSIGN_OR_RETURN(const bool replaced, TryToReplacePod(cluster, now, files));
+    if (replaced) return absl::OkStatus();
+    sleeper.Sleep(absl::Milliseconds(Rng::FromSystem().Next() % (10 + 10 * i)));
   }
-  if (code == 404 || code == 409) return SandboxEnded("its pod was deleted");
-  return absl::PermissionDeniedError(absl::StrCat("deleting its pod was refused: HTTP ", code));
+  return absl::FailedPreconditionError("its pod keeps changing");
 }
 
 ReadCallback ReaderOfChanges(SessionStream* changes) {
@@ -124,22 +218,25 @@ ReadCallback ReaderOfChanges(SessionStream* changes) {
   };
 }
 
-void FinishInterruptedStop(Cluster& cluster, const corev1::Secret& journal) {
-  const auto manifest = journal.data().find(kStopJournalPodKey);
-  corev1::Pod stopped;
-  if (manifest == journal.data().end() || !api::DecodeJson(manifest->second, &stopped).ok() ||
-      stopped.metadata().namespace_() != journal.metadata().namespace_() ||
-      !IsStoppedSandbox(stopped)) {
-    return;
+absl::Status FinishInterruptedStop(Cluster& cluster, const StopJournal& journal) {
+  const ObjectRef ref = RefOfSandboxPod(journal.stopped);
+  const auto now = ReadSandboxPod(cluster, ref);
+  if (absl::IsNotFound(now.status())) {
+    // A later attempt deletes this journal before it deletes the pod.
+    const auto fresh = StopJournalsOf(cluster, ref, SandboxIdOf(journal.stopped.metadata()));
+    const auto is_it = [&](const auto& each) { return each.secret.name == journal.secret.name; };
+    if (std::none_of(fresh.begin(), fresh.end(), is_it)) return absl::OkStatus();
+    const absl::Status created = cluster.Create(journal.manifest, ref.name_space).status();
+    if (!created.ok()) {
+      if (ReadSandboxPod(cluster, ref).ok()) return absl::OkStatus();
+      return KeptByJournal(ref.name, journal.secret, created.message());
+    }
+  } else if (!now.ok() || SandboxIdOf(now->metadata()) != SandboxIdOf(journal.stopped.metadata()) ||
+             now->metadata().uid() == journal.old_uid) {
+    return absl::OkStatus();
   }
-  const std::string& name_space = journal.metadata().namespace_();
-  const auto now = ReadSandboxPod(cluster, RefOfSandboxPod(stopped));
-  const bool is_done =
-      absl::IsNotFound(now.status())
-          ? cluster.Create(manifest->second, name_space).ok()
-          : now.ok() && SandboxIdOf(now->metadata()) == SandboxIdOf(stopped.metadata()) &&
-                now->metadata().uid() != journal.metadata().labels().at(kStopJournalLabel);
-  if (is_done) cluster.Delete({"secrets", name_space, journal.metadata().name()}).IgnoreError();
+  cluster.Delete(journal.secret).IgnoreError();
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -148,11 +245,36 @@ absl::StatusOr<corev1::Pod> CurrentSandboxPod(Cluster& cluster, const ObjectRef&
                                               const std::string& id) {
   absl::StatusOr<corev1::Pod> pod = ReadSandboxPod(cluster, ref);
   if (absl::IsNotFound(pod.status())) {
-    FinishInterruptedStops(cluster, ref.name_space);
+    SKIFF_RETURN_IF_ERROR(FinishInterruptedStops(cluster, ref.name_space, ref.name));
     pod = ReadSandboxPod(cluster, ref);
   }
   if (pod.ok() ? SandboxIdOf(pod->metadata()) == id : !absl::IsNotFound(pod.status())) return pod;
   return SandboxEnded(absl::StrCat("sandbox ", ref.name, " has ended: its pod was deleted"));
+}
+
+absl::Status CheckStoppedPodIsAdmitted(Cluster& cluster, const corev1::Pod& pod) {
+  SKIFF_ASSIGN_OR_RETURN(corev1::Pod trial, StoppedPodOf(pod, ""));
+  metav1::ObjectMeta* meta = trial.mutable_metadata();
+  meta->mutable_annotations()->erase(client::kRunDataAnnotation);
+  std::string manifest;
+  api::EncodeJson(trial, {.kind = "Pod", .api_version = "v1"}, &manifest);
+  SKIFF_ASSIGN_OR_RETURN(
+      const ApiResponse response,
+      cluster.Request({"POST",
+                       absl::StrCat("/api/v1/namespaces/", meta->namespace_(), "/pods?dryRun=All"),
+                       manifest}));
+  // The old pod still has the name, and its share of the quota.
+  if (response.status < 300 || response.status == 409 ||
+      absl::StrContains(response.body, "exceeded quota")) {
+    return absl::OkStatus();
+  }
+  const auto why = api::JsonValue::Parse(response.body);
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the pod of the stopped sandbox would be refused: ", why.ok() ? why->TextOf("message") : ""));
+}
+
+absl::Status UndoResume(Cluster& cluster, const corev1::Pod& pod) {
+  return ReplaceByStoppedPod(cluster, pod, "");
 }
 
 absl::Status StoreAndStopSandbox(Cluster& cluster, const corev1::Pod& pod, SessionStream changes) {
@@ -163,18 +285,18 @@ absl::Status StoreAndStopSandbox(Cluster& cluster, const corev1::Pod& pod, Sessi
   const absl::Cleanup release = [&] {
     cluster.DeleteUpload(upload.name, upload.name_space).IgnoreError();
   };
-  // Labels and rules may have changed during the upload.
-  SKIFF_ASSIGN_OR_RETURN(const corev1::Pod now, CurrentSandboxPod(cluster, RefOfSandboxPod(pod),
-                                                                  SandboxIdOf(pod.metadata())));
-  if (now.metadata().uid() != pod.metadata().uid()) return absl::OkStatus();
-  if (now.metadata().has_deletion_timestamp()) return SandboxEnded("its pod was deleted");
-  return ReplaceByStoppedPod(cluster, now, DataInputOf(upload, "").blob);
+  return ReplaceByStoppedPod(cluster, pod, DataInputOf(upload, "").blob);
 }
 
 absl::StatusOr<corev1::Pod> ResumeSandbox(Cluster& cluster, const ObjectRef& ref,
                                           const std::string& id, absl::Duration timeout) {
   SKIFF_ASSIGN_OR_RETURN(corev1::Pod pod, CurrentSandboxPod(cluster, ref, id));
-  if (IsStoppedSandbox(pod)) {
+  // A call that does not wait reports the failure of an earlier one instead.
+  if (timeout > absl::ZeroDuration() && IsStoppedSandbox(pod) && !HasStoppedGate(pod)) {
+    SKIFF_RETURN_IF_ERROR(UndoResume(cluster, pod));
+    SKIFF_ASSIGN_OR_RETURN(pod, CurrentSandboxPod(cluster, ref, id));
+  }
+  if (HasStoppedGate(pod)) {
     const std::string patch =
         absl::StrCat(R"({"metadata":{"uid":)", api::JsonString(pod.metadata().uid()),
                      R"(},"spec":{"schedulingGates":null}})");
@@ -185,20 +307,27 @@ absl::StatusOr<corev1::Pod> ResumeSandbox(Cluster& cluster, const ObjectRef& ref
   absl::Status state = StateOfSandbox(pod);
   if (state.ok()) return pod;
   if (absl::IsUnavailable(state)) return waited.ok() ? state : waited;
-  const std::string blob = UnrestoredBlobOf(pod);
-  if (blob.empty() || IsStoppedSandbox(pod)) return state;
-  SKIFF_RETURN_IF_ERROR(Annotate(ReplaceByStoppedPod(cluster, pod, blob), state.message()));
-  return AbortedBecause("SandboxStopped", absl::StrCat("cannot resume sandbox ", ref.name,
-                                                       ", which stays stopped: ", state.message()));
+  if (IsStoppedSandbox(pod) && !HasStoppedGate(pod)) {
+    SKIFF_RETURN_IF_ERROR(Annotate(UndoResume(cluster, pod), state.message()));
+  }
+  return state;
 }
 
-void FinishInterruptedStops(Cluster& cluster, const std::string& name_space) {
-  const auto json = cluster.List({"secrets", name_space, kStopJournalLabel, ""});
-  auto list = json.ok() ? api::JsonValue::Parse(*json) : json.status();
-  if (!list.ok()) return;
-  for (const api::JsonValue& item : list->Member("items").items()) {
-    corev1::Secret journal;
-    if (api::DecodeJson(item.ToString(), &journal).ok()) FinishInterruptedStop(cluster, journal);
+absl::Status FinishInterruptedStops(Cluster& cluster, const std::string& name_space,
+                                    const std::string& name) {
+  absl::Status status;
+  for (const StopJournal& journal : ListStopJournals(cluster, name_space)) {
+    const absl::Status finished = FinishInterruptedStop(cluster, journal);
+    if (journal.stopped.metadata().name() == name) status.Update(finished);
+  }
+  return status;
+}
+
+absl::Status DiscardStopJournals(Cluster& cluster, const ObjectRef& ref, const std::string& id) {
+  const http::Cancellation sleeper;
+  for (const WaitDeadline deadline(kLongestStopGap);; sleeper.Sleep(absl::Milliseconds(50))) {
+    const std::vector<StopJournal> journals = StopJournalsOf(cluster, ref, id);
+    if (journals.empty() || deadline.passed()) return DeleteStopJournals(cluster, journals);
   }
 }
 

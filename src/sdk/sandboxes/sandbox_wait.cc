@@ -28,7 +28,7 @@ class SandboxWait final : public Operation<std::string> {
     SKIFF_RETURN_IF_ERROR(changes_->WatchStatus());
     absl::StatusOr<std::string> json = cluster_->Get(pod_);
     if (absl::IsNotFound(json.status())) {
-      FinishInterruptedStops(*cluster_, pod_.name_space);
+      SKIFF_RETURN_IF_ERROR(FinishInterruptedStops(*cluster_, pod_.name_space, pod_.name));
       json = cluster_->Get(pod_);
     }
     if (absl::IsNotFound(json.status()) && watch_ != nullptr) {

@@ -33,8 +33,11 @@ void SetStoppedSpec(const corev1::Pod& pod, corev1::PodSpec* spec) {
   *spec = pod.spec();
   const bool has_host_path = absl::c_any_of(
       spec->volumes(), [](const auto& volume) { return volume.volume_source().has_host_path(); });
-  if (!spec->node_name().empty() &&
-      (has_host_path || api::PodAnnotation(pod, kSandboxPinnedAnnotation) == "true")) {
+  const corev1::ContainerStatus* status = api::FindContainerStatus(pod, kSandboxContainer);
+  // No other node can fetch an image by its ID alone.
+  const bool has_local_image = status != nullptr && status->image_id().starts_with("sha256:");
+  if (!spec->node_name().empty() && (has_host_path || has_local_image ||
+                                     api::PodAnnotation(pod, kSandboxPinnedAnnotation) == "true")) {
     RequireNodeByAffinity(spec->node_name(), spec);
   }
   spec->clear_node_name();
@@ -47,7 +50,6 @@ void SetStoppedSpec(const corev1::Pod& pod, corev1::PodSpec* spec) {
   }
   corev1::Container* container = spec->mutable_containers(0);
   // The changes fit only the image that they were made on, and its tag may move.
-  const corev1::ContainerStatus* status = api::FindContainerStatus(pod, kSandboxContainer);
   if (status != nullptr && !status->image_id().empty()) container->set_image(status->image_id());
   if (container->command_size() == 2) {  // A sandbox from a pool does not wait for a claim again.
     container->set_command(1, container->command(1).substr(0, container->command(1).find(',')));
@@ -92,6 +94,12 @@ absl::StatusOr<corev1::Pod> StoppedPodOf(const corev1::Pod& pod, const std::stri
   }
   SetStoppedSpec(pod, stopped.mutable_spec());
   return stopped;
+}
+
+bool HasStoppedGate(const corev1::Pod& pod) {
+  return !pod.metadata().has_deletion_timestamp() &&
+         absl::c_any_of(pod.spec().scheduling_gates(),
+                        [](const auto& gate) { return gate.name() == kSandboxStoppedGate; });
 }
 
 std::string UnrestoredBlobOf(const corev1::Pod& pod) {

@@ -18,6 +18,9 @@ absl::Status CheckSandboxCanStop(const corev1::Pod& pod);
 // Returns the pod that takes the place of `pod`. `blob` is the ID of the tar of its changes.
 absl::StatusOr<corev1::Pod> StoppedPodOf(const corev1::Pod& pod, const std::string& blob);
 
+// A sandbox without the gate is stopped too if its resume has failed (IsStoppedSandbox).
+bool HasStoppedGate(const corev1::Pod& pod);
+
 // Returns the blob of a resumed sandbox whose container has never run, which therefore still has
 // all the sandbox's files. Empty for any other pod.
 std::string UnrestoredBlobOf(const corev1::Pod& pod);

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <set>
@@ -194,10 +193,14 @@ class OutwardCopy {
 };
 
 absl::Status CopyTopFile(OutwardCopy& copy, const std::string& path, const FileInfo& source,
-                         std::string local) {
+                         const std::string& local) {
   struct stat info {};
-  if (local.ends_with('/') || (stat(local.c_str(), &info) == 0 && S_ISDIR(info.st_mode))) {
-    local = JoinCopyPath(local, std::filesystem::path(path).filename());
+  // A file does not go into a directory. If it did, the sandbox could put a directory in its place,
+  // whose entries would replace any file there.
+  if (stat(local.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) {
+    return SandboxErrno(
+        EISDIR, absl::StrCat("cannot copy the file \"", path, "\" to the directory \"", local,
+                             "\": add a file name to the local path"));
   }
   if (stat(local.c_str(), &info) == 0 && !S_ISREG(info.st_mode)) {
     // A device or a pipe, such as /dev/stdout, must not be replaced.
@@ -211,35 +214,30 @@ absl::Status CopyTopFile(OutwardCopy& copy, const std::string& path, const FileI
   return copy.CopyFile(path, source, {parent.get(), full.filename(), local});
 }
 
-// Returns the path with the home directory in place of a leading "~".
-absl::StatusOr<std::string> ExpandLocalPath(const std::string& local) {
-  if (local.empty() || absl::StrContains(local, '\0')) {
-    return absl::InvalidArgumentError("the local path is empty or has a zero byte");
-  }
-  if (local != "~" && !local.starts_with("~/")) return local;
-  const char* const home = std::getenv("HOME");
-  if (home != nullptr && *home != '\0') return absl::StrCat(home, local.substr(1));
-  return absl::InvalidArgumentError("the local path begins with ~, and HOME is not set");
+// "~" is not expanded: the path may be a name that the sandbox has chosen.
+absl::Status CheckLocalPath(const std::string& local) {
+  if (!local.empty() && !absl::StrContains(local, '\0')) return absl::OkStatus();
+  return absl::InvalidArgumentError("the local path is empty or has a zero byte");
 }
 
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> CopyTreeIn(SessionFiles& files, const std::string& local,
                                                     const std::string& path) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string full, ExpandLocalPath(local));
+  SKIFF_RETURN_IF_ERROR(CheckLocalPath(local));
   std::vector<std::string> skipped;
-  SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, full, path, /*is_top=*/true, &skipped));
+  SKIFF_RETURN_IF_ERROR(CopyEntryIn(files, local, path, /*is_top=*/true, &skipped));
   return skipped;
 }
 
 absl::StatusOr<std::vector<std::string>> CopyTreeOut(SessionFiles& files, const std::string& path,
                                                      const std::string& local, int64_t max_bytes) {
-  SKIFF_ASSIGN_OR_RETURN(const std::string full, ExpandLocalPath(local));
+  SKIFF_RETURN_IF_ERROR(CheckLocalPath(local));
   SKIFF_ASSIGN_OR_RETURN(const FileInfo top, files.Stat(path));
   OutwardCopy copy(&files, max_bytes);
   SKIFF_RETURN_IF_ERROR(S_ISDIR(top.mode)
-                            ? copy.CopyDirectory(path, top.mode, {AT_FDCWD, full, full}, 0)
-                            : CopyTopFile(copy, path, top, full));
+                            ? copy.CopyDirectory(path, top.mode, {AT_FDCWD, local, local}, 0)
+                            : CopyTopFile(copy, path, top, local));
   return copy.TakeSkipped();
 }
 

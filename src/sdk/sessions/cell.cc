@@ -24,6 +24,9 @@ constexpr int kInterruptsBeforeKill = 5;
 constexpr size_t kMostBufferedCellBytes = 32 << 20;
 // A timeout that is shorter than a round trip does not show that the session is busy.
 constexpr absl::Duration kShortestTurnWait = absl::Seconds(2);
+// Frames without output that one call reads before it looks at its timeout.
+constexpr int kMostSilentFrames = 64;
+constexpr absl::Duration kLongestWaitForBegin = absl::Milliseconds(500);
 
 // `exit` has the fields of kFrameExit.
 std::string DescribeInterpreterExit(const std::vector<int64_t>& exit) {
@@ -46,6 +49,13 @@ class Cell final : public ProcessBound, public SandboxCell {
         next_interrupt_(options.timeout) {}
 
   ~Cell() override {
+    if (inherited()) return;
+    // An interpreter ignores SIGINT until it has begun the cell.
+    for (const WaitDeadline deadline(kLongestWaitForBegin);
+         !end_ && has_turn_ && sent_ == request_.size() && !decoder_.has_begun() &&
+         !deadline.passed();) {
+      Cell::Next(absl::Milliseconds(2)).IgnoreError();
+    }
     if (connection_ && has_turn_) Signal(SIGINT);
   }
 
@@ -65,6 +75,7 @@ class Cell final : public ProcessBound, public SandboxCell {
 
   absl::StatusOr<CellEvent> Next(absl::Duration timeout) override {
     if (inherited()) return InheritedHandleError();
+    int silent_frames = 0;
     for (const WaitDeadline deadline(timeout); !end_;) {
       absl::StatusOr<SessionFrame> frame = connection_->stream.ReceiveNow();
       if (!frame.ok()) {
@@ -75,7 +86,7 @@ class Cell final : public ProcessBound, public SandboxCell {
       CellEvent event = is_idle ? CellEvent() : Handle(*frame);
       if (!end_) EnforceTimeout(is_idle);
       if (!event.data.empty()) return event;
-      if (end_ || !is_idle) continue;
+      if (end_ || (!is_idle && ++silent_frames < kMostSilentFrames)) continue;
       if (deadline.passed()) return absl::DeadlineExceededError("timed out waiting for the cell");
       const absl::Duration limit = std::min({deadline.left(), due_in(), absl::Hours(1)});
       pollfd wait{fd(), POLLIN, 0};

@@ -58,7 +58,11 @@ class InterpreterSession final : public ProcessBound, public SandboxSession {
     stream.Send(kFrameTurn).IgnoreError();
     for (const WaitDeadline deadline(kLongestSessionClose); !deadline.passed();) {
       const absl::StatusOr<SessionFrame> frame = stream.ReceiveNow();
-      if (!frame.ok() || frame->type == kFrameExit) return absl::OkStatus();
+      if (!frame.ok()) {
+        SKIFF_ASSIGN_OR_RETURN(const auto again, interpreter_->ConnectIfRunning());
+        return again ? interpreter_->Explain(frame.status()) : absl::OkStatus();
+      }
+      if (frame->type == kFrameExit) return absl::OkStatus();
       pollfd wait{stream.fd(), POLLIN, 0};
       PollFor(&wait, 1, static_cast<int>(absl::ToInt64Milliseconds(deadline.left())));
     }

@@ -61,6 +61,12 @@ int run_init(const char* seconds) {
       return 1;
     }
     if (waits[1].revents != 0) return unclaimed ? kUnclaimedExitCode : kLifetimeExitCode;
+    /* A claim stays pending until the timer is set, which is what set_lifetime() waits for. */
+    sigset_t pending;
+    if (unclaimed && sigpending(&pending) == 0 && sigismember(&pending, kClaimSignal)) {
+      unclaimed = 0;
+      if (timerfd_settime(waits[1].fd, 0, &lifetime, NULL) != 0) return 1;
+    }
     if (read(waits[0].fd, &info, sizeof info) != sizeof info) continue;
     /* Both count only before the claim, and the sandbox's own code runs only after it. */
     if (unclaimed && info.ssi_signo == kAbandonSignal) return kUnclaimedExitCode;

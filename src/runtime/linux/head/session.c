@@ -20,6 +20,7 @@
 
 static struct request request;
 static int serves_files;
+static volatile sig_atomic_t files_keeper;
 static char* command_group; /* Replaces the container's cgroup, unless it is NULL. */
 
 pid_t fork_keeper(const int streams[3], int* channel) {
@@ -115,13 +116,29 @@ static _Noreturn void attach_command(const char* commands_dir) {
   _exit(0);
 }
 
+static void refuse_if_halted(const struct session_place* place, int work) {
+  if (is_halted(place, work)) _exit(send_failure(0, "the sandbox is being stopped", 0) != 0);
+}
+
+static void end_files(int number) {
+  (void)number;
+  if (files_keeper > 0) kill(files_keeper, SIGKILL);
+}
+
 /* Returns only in the keeper. The parent reports a failed start, and ends a process that is still
  * there when the client has left. */
-static void supervise_files(void) {
+static void supervise_files(const struct session_place* place) {
   static const int kStreams[] = {kClient, 1, 2};
   int channel;
+  sigset_t ending;
+  sigemptyset(&ending);
+  sigaddset(&ending, kEndFilesSignal);
+  signal(kEndFilesSignal, end_files);
+  sigprocmask(SIG_UNBLOCK, &ending, NULL);
+  refuse_if_halted(place, kServesFiles);
   pid_t keeper = fork_keeper(kStreams, &channel);
   if (keeper == 0) return;
+  files_keeper = keeper;
   struct pollfd waits[] = {{.fd = channel, .events = POLLIN}, {.fd = kClient}};
   while (poll(waits, 2, -1) < 0 || waits[1].revents == 0) {
     char text[1300] = "";
@@ -131,6 +148,7 @@ static void supervise_files(void) {
     int error = parse_start_error(text, &why);
     send_failure(error, why, 0);
   }
+  files_keeper = 0;
   kill(keeper, SIGKILL); /* Its child has PR_SET_PDEATHSIG. */
   waitpid(keeper, NULL, 0);
   _exit(0);
@@ -153,15 +171,17 @@ static void begin_session(char** w) {
   const char* op = value_of(&request, "op");
   if (strcmp(op, "list") == 0) list_commands(place.commands_dir);
   if (strcmp(op, "attach") == 0) attach_command(place.commands_dir);
+  if (strcmp(op, "lifetime") == 0 || strcmp(op, "exec") == 0) refuse_if_halted(&place, -1);
   if (strcmp(op, "lifetime") == 0) set_lifetime(&place, atoll(value_of(&request, "timeout")));
   if (strcmp(op, "usage") == 0) report_usage(&place);
-  if (strcmp(op, "halt") == 0) halt_sandbox();
+  if (strcmp(op, "halt") == 0) halt_sandbox(&place);
   if (strcmp(op, "connect") == 0) serve_port(atoi(value_of(&request, "port")));
   if (strcmp(op, "exec") == 0) {
     command_group = supervise_command(&place, &request);
+    if (is_halted(&place, kRunsCommand)) _exit(127);
   } else if (strcmp(op, "files") == 0) {
     serves_files = 1;
-    supervise_files();
+    supervise_files(&place);
   } else {
     errno = EOPNOTSUPP;
     end_session(op);

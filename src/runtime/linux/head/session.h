@@ -91,7 +91,14 @@ _Noreturn void serve_port(int port);
 /* Serve the requests "lifetime", "usage" and "halt", and exit. */
 _Noreturn void set_lifetime(const struct session_place* place, long long millis);
 _Noreturn void report_usage(const struct session_place* place);
-_Noreturn void halt_sandbox(void);
+_Noreturn void halt_sandbox(const struct session_place* place);
+
+/* What a process does in the sandbox. Each is a byte of the container's directory, on which the
+ * process has a lock until it exits. A halt sends kEndFilesSignal to those that serve files. */
+enum { kHalts, kServesFiles, kRunsCommand };
+enum { kEndFilesSignal = SIGUSR1 };
+/* Announces `work`, unless that is -1, and returns whether the sandbox is halted. */
+int is_halted(const struct session_place* place, int work);
 
 /* Replaces "~" or "~USER" at the beginning of a path, as a shell does. The result is valid until
  * the next call. NULL and errno: it is too long. */

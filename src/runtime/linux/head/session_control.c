@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <limits.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,19 +21,7 @@
 #include "session.h"
 
 enum { kInitDescriptors = 32, kHaltPauseMicros = 1000, kHaltTries = 30000 };
-
-/* Sets the timer of init.c through a copy of its descriptor. A signal could not carry the time:
- * with rt_sigqueueinfo(2), the sandbox's own code could forge the sender. */
-void set_lifetime(const struct session_place* place, long long millis) {
-  const struct itimerspec left = {.it_value = {millis / 1000, millis % 1000 * 1000000}};
-  for (int number = 0; number < kInitDescriptors; ++number) {
-    int fd = (int)syscall(SYS_pidfd_getfd, place->container, number, 0);
-    if (fd < 0 && errno != EBADF) end_session("reach the timer of the sandbox's first process");
-    if (fd >= 0 && timerfd_settime(fd, 0, &left, NULL) == 0)
-      _exit(send_frame(kFrameOk, "", 0) != 0);
-  }
-  _exit(send_failure(EINVAL, "the container's first process is not that of a sandbox", 0) != 0);
-}
+enum { kClaimTries = 10000, kCommandTries = 2000 };
 
 /* Returns the text of a small file after a newline. It is valid until the next call. */
 static const char* read_text(int directory, const char* name) {
@@ -42,6 +31,32 @@ static const char* read_text(int directory, const char* name) {
   text[size < 0 ? 1 : size + 1] = '\0';
   if (fd >= 0) close(fd);
   return text;
+}
+
+static int is_claim_pending(void) {
+  const char* line = strstr(read_text(kInside, "status"), "\nShdPnd:");
+  return line != NULL && (strtoull(line + strlen("\nShdPnd:"), NULL, 16) >> (kClaimSignal - 1) & 1);
+}
+
+/* Returns a copy of the descriptor of init.c's timer, or exits. A signal could not carry the time:
+ * with rt_sigqueueinfo(2), the sandbox's own code could forge the sender. */
+static int open_lifetime_timer(const struct session_place* place) {
+  struct itimerspec left;
+  for (int i = 0; i < kClaimTries && is_claim_pending(); ++i) usleep(kHaltPauseMicros);
+  for (int number = 0; number < kInitDescriptors; ++number) {
+    int fd = (int)syscall(SYS_pidfd_getfd, place->container, number, 0);
+    if (fd < 0 && errno != EBADF) end_session("reach the timer of the sandbox's first process");
+    if (fd >= 0 && timerfd_gettime(fd, &left) == 0) return fd;
+    if (fd >= 0) close(fd);
+  }
+  _exit(send_failure(EINVAL, "the container's first process is not that of a sandbox", 0) != 0);
+}
+
+void set_lifetime(const struct session_place* place, long long millis) {
+  const struct itimerspec left = {.it_value = {millis / 1000, millis % 1000 * 1000000}};
+  if (timerfd_settime(open_lifetime_timer(place), 0, &left, NULL) != 0)
+    end_session("set the timer");
+  _exit(send_frame(kFrameOk, "", 0) != 0);
 }
 
 /* Returns the number after `label`, which begins with a newline, or -1. */
@@ -118,19 +133,77 @@ static _Noreturn void kill_all(void) {
   _exit(1);
 }
 
-void halt_sandbox(void) {
-  int status = 1;
+/* Returns a descriptor with the lock for `work`, or -1. */
+static int announce(const struct session_place* place, int work) {
+  const char* path = place->commands_dir;
+  const char* slash = strrchr(path, '/');
+  if (slash == NULL) return -1;
+  int low = open(strndupa(path, (size_t)(slash - path)), O_RDONLY | O_CLOEXEC);
+  int fd = fcntl(low, F_DUPFD_CLOEXEC, kInside + 1); /* The numbers below have fixed meanings. */
+  close(low);
+  struct flock lock = {.l_type = F_RDLCK, .l_start = work, .l_len = 1};
+  return work < 0 || fcntl(fd, F_SETLK, &lock) == 0 ? fd : -1;
+}
+
+/* Returns another process that has announced `work`, or 0. */
+static pid_t find_worker(int fd, int work) {
+  struct flock lock = {.l_type = F_WRLCK, .l_start = work, .l_len = 1};
+  return fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 0 ? lock.l_pid
+                                                                                    : 0;
+}
+
+int is_halted(const struct session_place* place, int work) {
+  int fd = announce(place, work);
+  int halted = find_worker(fd, kHalts) != 0;
+  if (work < 0) close(fd);
+  return halted;
+}
+
+/* Returns whether the sandbox has no process left but the first, and no file session. */
+static int end_work(int locks) {
+  for (int i = 0; i < kHaltTries; ++i, usleep(kHaltPauseMicros)) {
+    pid_t files = find_worker(locks, kServesFiles);
+    if (files != 0) {
+      kill(files, kEndFilesSignal);
+      continue;
+    }
+    /* Its command may not have entered the PID namespace yet. */
+    int has_keeper = i < kCommandTries && find_worker(locks, kRunsCommand) != 0;
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) kill_all();
+    if (child < 0 || waitpid(child, &status, 0) < 0) return 0;
+    if (WIFSIGNALED(status)) continue; /* By another halt. */
+    if (status != 0 || !has_keeper) return status == 0;
+  }
+  return 0;
+}
+
+/* The halt lasts until the client sends something or goes away. */
+void halt_sandbox(const struct session_place* place) {
+  static const struct itimerspec kNever;
+  struct itimerspec left = kNever;
   if (!has_own_pid_namespace()) {
     _exit(send_failure(EINVAL, "the sandbox shares its PID namespace", 0) != 0);
   }
   prctl(PR_SET_DUMPABLE, 0);
   signal(SIGCHLD, SIG_DFL);
+  signal(SIGPIPE, SIG_IGN);
+  int timer = open_lifetime_timer(place);
+  int locks = announce(place, kHalts);
+  if (locks < 0) end_session("lock the container's directory");
   if (setns(openat(kInside, "ns/pid", O_RDONLY | O_CLOEXEC), CLONE_NEWPID) != 0) {
     end_session("enter the PID namespace");
   }
-  pid_t child = fork();
-  if (child == 0) kill_all();
-  if (child < 0 || waitpid(child, &status, 0) < 0) end_session("kill the processes");
-  if (status != 0) _exit(send_failure(EIO, "some processes did not end after SIGKILL", 0) != 0);
-  _exit(send_frame(kFrameOk, "", 0) != 0);
+  timerfd_settime(timer, 0, &kNever, &left);
+  int halted = end_work(locks);
+  struct pollfd waits[] = {{.fd = kClient, .events = POLLIN},
+                           {.fd = place->container, .events = POLLIN}};
+  if (halted && send_frame(kFrameOk, "", 0) == 0) TEMP_FAILURE_RETRY(poll(waits, 2, -1));
+  /* Of two halts, only the first has found the timer running. */
+  if (left.it_value.tv_sec != 0 || left.it_value.tv_nsec != 0)
+    timerfd_settime(timer, 0, &left, NULL);
+  close(locks);
+  if (!halted) send_failure(EIO, "some processes did not end after SIGKILL", 0);
+  _exit(0);
 }
