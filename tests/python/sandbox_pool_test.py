@@ -85,6 +85,23 @@ class PoolCases:
         with pool.acquire(SOON) as box:
             self.assertEqual(box.exec("echo $V").stdout, b"new\n")
 
+    def test_close_waits_for_a_sandbox_that_was_discarded_earlier(self):
+        pool = self.full_pool(size=1)
+        (held,) = pooled()
+        CLUSTER.patch("pods", held, {"metadata": {"finalizers": ["example.com/hold"]}})
+        CLUSTER.delete("pods", held)
+        eventually(lambda: pooled() and pool.status().ready == 1)
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:
+            closing = thread.submit(pool.close)
+            try:
+                eventually(lambda: len(CLUSTER.list("pods")), 1)
+                with self.assertRaises(concurrent.futures.TimeoutError):
+                    closing.result(0.3)
+            finally:
+                CLUSTER.patch("pods", held, {"metadata": {"finalizers": None}})
+            closing.result(SOON)
+        self.assertEqual(CLUSTER.list("pods"), [])
+
 
 class Embedded(PoolCases, unittest.TestCase):
     def setUp(self):

@@ -1,7 +1,11 @@
 #include "sdk/sandboxes/pool_filler.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "api/codec.h"
+#include "api/time.h"
+#include "base/clock.h"
 #include "base/rng.h"
 #include "sdk/sandboxes/pool_pod.h"
 
@@ -9,6 +13,7 @@ namespace skiff::sdk {
 namespace {
 
 constexpr absl::Duration kPoolRequestRetry = absl::Seconds(1);
+constexpr absl::Duration kOverdueDeletion = absl::Seconds(15);
 
 }  // namespace
 
@@ -78,11 +83,9 @@ absl::Status PoolFiller::KeepWatching() {
   if (watch_ != nullptr) return absl::OkStatus();
   if (!next_watch_.passed()) return watch_end_;
   events_ = std::make_shared<Inbox<skiff::WatchEvent>>(stock_->wakeup());
-  const std::string selector =
-      absl::StrCat(kSandboxPoolLabel, "=", pod_.metadata().labels().at(kSandboxPoolLabel));
   SKIFF_ASSIGN_OR_RETURN(
       watch_, cluster_->Watch(
-                  {"pods", options_.sandbox.name_space, selector, ""},
+                  {"pods", options_.sandbox.name_space, Selector(), ""},
                   [events = events_](skiff::WatchEvent event) { events->Push(std::move(event)); },
                   [events = events_](absl::Status why) { events->End(std::move(why)); }));
   // The new watch does not report a pod that was deleted while there was none.
@@ -173,7 +176,28 @@ absl::Status PoolFiller::DeletePods(absl::Duration wait) {
   for (const std::string& name : names) {
     SKIFF_RETURN_IF_ERROR(cluster_->Wait(RefOf(name), "delete", deadline.left()));
   }
+  AwaitEarlierDeletions(deadline);
   return absl::OkStatus();
+}
+
+// A pod on a node that has died never goes away, and must not make every Close fail.
+void PoolFiller::AwaitEarlierDeletions(const WaitDeadline& deadline) {
+  const auto left = cluster_->UseObjects([this](Objects& objects) {
+    return objects.List({"pods", options_.sandbox.name_space, Selector(), ""});
+  });
+  if (!left.ok()) return;
+  for (const api::ObjectPtr& pod : left->items) {
+    if (!pod->meta().has_deletion_timestamp()) continue;
+    const absl::Duration overdue_in =
+        api::ToAbsl(pod->meta().deletion_timestamp()) + kOverdueDeletion - SystemClock().Now();
+    const absl::Duration wait = std::min({overdue_in, kOverdueDeletion, deadline.left()});
+    if (wait <= absl::ZeroDuration()) continue;
+    cluster_->Wait(RefOf(pod->meta().name()), "delete", wait).IgnoreError();
+  }
+}
+
+std::string PoolFiller::Selector() const {
+  return absl::StrCat(kSandboxPoolLabel, "=", pod_.metadata().labels().at(kSandboxPoolLabel));
 }
 
 ObjectRef PoolFiller::RefOf(const std::string& name) const {

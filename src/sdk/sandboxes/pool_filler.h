@@ -35,6 +35,8 @@ class PoolFiller {
   absl::Status AddToStock(const corev1::Pod& pod);
   void FailStart(const std::string& name, const absl::Status& why);
   absl::Status DeleteDiscarded();
+  void AwaitEarlierDeletions(const WaitDeadline& deadline);
+  std::string Selector() const;
   ObjectRef RefOf(const std::string& name) const;
 
   struct Start {
