@@ -6,6 +6,7 @@
 #include "absl/strings/str_split.h"
 #include "api/errors.h"
 #include "apiserver/rest/component_status.h"
+#include "apiserver/rest/job_pod_index.h"
 #include "apiserver/rest/selection.h"
 #include "apiserver/rest/server.h"
 #include "base/status.h"
@@ -17,6 +18,9 @@ constexpr size_t kPinned = 64;
 constexpr absl::Duration kPinnedFor = absl::Minutes(5);
 // Objects that a webhook has to convert before a selector can judge them.
 constexpr size_t kAskedTogether = 2000;
+
+// Reading this many pods takes less time than keeping their index.
+constexpr size_t kFewestIndexedPods = 128;
 
 // Where the next page goes on: at which revision (0: whatever there is by then), after which key,
 // and how many there are after that (-1: nobody has counted).
@@ -64,6 +68,22 @@ int64_t CountKeysAfter(const store::Snapshot& snapshot, const std::string& prefi
     return true;
   });
   return count;
+}
+
+// Like Snapshot::Scan, but may skip objects that the selection does not match.
+void ScanCandidates(
+    const store::Snapshot& snapshot, const api::ResourceInfo& resource, const Selection& selection,
+    const std::string& prefix, const std::string& after, JobPodIndex* job_pods,
+    absl::FunctionRef<bool(absl::string_view key, const api::ObjectPtr& object)> visit) {
+  const std::optional<std::string> job_uid = &resource == &api::ResourceOf<corev1::Pod>()
+                                                 ? SelectedJobUid(selection.labels)
+                                                 : std::nullopt;
+  if (!job_uid.has_value() || snapshot.Count(prefix) < kFewestIndexedPods) {
+    return snapshot.Scan(prefix, after, visit);
+  }
+  for (const std::string& key : job_pods->KeysOf(snapshot, *job_uid)) {
+    if (absl::StartsWith(key, prefix) && key > after && !visit(key, snapshot.Get(key))) return;
+  }
 }
 
 // The rest of the list can still be had, of another time.
@@ -177,7 +197,7 @@ absl::StatusOr<client::ListResult> Server::ListNow(const api::ResourceInfo& reso
   std::string last;
   bool more = false;
   size_t unknown = 0;
-  snapshot->Scan(prefix, after, [&](absl::string_view key, const api::ObjectPtr& stored) {
+  const auto visit = [&](absl::string_view key, const api::ObjectPtr& stored) {
     const api::ObjectPtr object = seen(stored);
     // Which of them are selected turns out together, however few are wanted.
     if (object == nullptr && !selection.empty()) return ++unknown < kAskedTogether;
@@ -189,7 +209,8 @@ absl::StatusOr<client::ListResult> Server::ListNow(const api::ResourceInfo& reso
     out.items.push_back(hooked == nullptr ? Served(resource, object) : object);
     last = std::string(key);
     return true;
-  });
+  };
+  ScanCandidates(*snapshot, resource, selection, prefix, after, job_pods_.get(), visit);
   if (hooked != nullptr && hooked->open()) return AwaitWebhooks();
   if (more) {
     // Counted once, then carried along. Kubernetes does not count what is selected.

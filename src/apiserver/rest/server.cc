@@ -16,6 +16,7 @@
 #include "apiserver/rest/apply.h"
 #include "apiserver/rest/claim_index.h"
 #include "apiserver/rest/component_status.h"
+#include "apiserver/rest/job_pod_index.h"
 #include "base/status.h"
 #include "client/commit_in_steps.h"
 
@@ -187,6 +188,7 @@ Server::Server(store::Store* store, const Clock* clock, Rng rng, AdmissionPlugin
       plugins_(std::move(plugins)),
       webhooks_(std::move(https)),
       claims_(std::make_shared<ClaimIndex>()),
+      job_pods_(std::make_shared<JobPodIndex>()),
       rng_(rng) {
   SetAuthorizer(WithRoles(std::make_shared<AdminAuthorizer>()));
   SetTokens(std::make_shared<AccountTokens>());
@@ -384,6 +386,7 @@ void Server::RetryClaim(const std::shared_ptr<Attempt>& attempt) {
 
 void Server::Conclude(const std::shared_ptr<Attempt>& attempt, uint64_t revision,
                       std::vector<Planner::Outcome> outcomes) {
+  job_pods_->Expire(revision);
   Conversions* const conversions =
       attempt->hooked == nullptr ? nullptr : attempt->hooked->conversions.get();
   Written written;

@@ -36,6 +36,8 @@
 
 namespace skiff::apiserver {
 
+class JobPodIndex;
+
 class MetricsCollector;
 
 enum class PatchType { kJson, kMerge, kStrategic, kApply };
@@ -369,6 +371,7 @@ class Server final : public client::Client {
   WebhookCaller webhooks_;
   const std::shared_ptr<ClaimIndex> claims_;  // Locked before `mutex_`.
   std::atomic<uint32_t> claim_retries_ = 0;
+  const std::shared_ptr<JobPodIndex> job_pods_;
 
   Mutex mutex_;
   Rng rng_ ABSL_GUARDED_BY(mutex_);
