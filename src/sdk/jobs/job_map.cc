@@ -133,8 +133,9 @@ absl::StatusOr<MapItem> MapOperation::Collect(const api::ObjectPtr& job) {
         static_cast<JobResult&>(report),
         cluster_->UseObjects([&](Objects& objects) { return ResultOfLastState(objects, job); }));
   }
-  SKIFF_RETURN_IF_ERROR(ReadReportFiles(cluster_, ref, &report));
-  const absl::Status log = ReadReportLog(cluster_, ref, &report);
+  ReportReader reader(cluster_, ref, &report);
+  SKIFF_RETURN_IF_ERROR(reader.ReadFiles());
+  const absl::Status log = reader.ReadLog();
   if (absl::IsUnavailable(log) && cluster_->Traits().ok()) {
     report.log_error = std::string(log.message());  // The log is on a node that has gone.
   } else if (!log.ok()) {

@@ -13,18 +13,13 @@ std::string LogErrorOf(absl::string_view losses) {
   return absl::StrReplaceAll(absl::StripSuffix(losses, "\n"), {{"skiff: ", ""}, {"\n", "; "}});
 }
 
-absl::StatusOr<blobs::DecodedLog> ReadStoredLog(ClusterAccess* cluster, const ObjectRef& job,
-                                                const JobResult& result) {
-  SKIFF_ASSIGN_OR_RETURN(const auto stored, StoredResults::Open(cluster, job, result));
-  return stored->ReadLog();
-}
-
 // Returns the stored log of a Job that has ended.
 absl::StatusOr<std::string> ReadFinalLog(Cluster* cluster, const ObjectRef& job,
                                          int64_t offset_bytes) {
   SKIFF_ASSIGN_OR_RETURN(ClusterAccess* const access, ClusterAccess::Of(cluster));
   SKIFF_ASSIGN_OR_RETURN(const JobResult result, cluster->WaitJob(job, absl::ZeroDuration()));
-  SKIFF_ASSIGN_OR_RETURN(const blobs::DecodedLog log, ReadStoredLog(access, job, result));
+  SKIFF_ASSIGN_OR_RETURN(const auto stored, StoredResults::Open(access, job, result));
+  SKIFF_ASSIGN_OR_RETURN(const blobs::DecodedLog log, stored->ReadLog());
   return log.output.substr(std::min(static_cast<size_t>(offset_bytes), log.output.size()));
 }
 
@@ -54,34 +49,37 @@ absl::Status ReadLastContainerLog(Cluster* cluster, const std::string& name_spac
 
 }  // namespace
 
-absl::Status ReadReportFiles(ClusterAccess* cluster, const ObjectRef& job, JobReport* report) {
-  SKIFF_ASSIGN_OR_RETURN(const ClusterTraits traits, cluster->Traits());
-  report->streams_merged = traits.foreign;
+absl::Status ReportReader::ReadFiles() {
+  SKIFF_ASSIGN_OR_RETURN(const ClusterTraits traits, cluster_->Traits());
+  report_->streams_merged = traits.foreign;
   if (traits.foreign) return absl::OkStatus();
-  const auto stored = StoredResults::Open(cluster, job, *report);
-  if (stored.ok()) return (*stored)->LoadOutputs(report);
+  auto stored = StoredResults::Open(cluster_, job_, *report_);
+  if (stored.ok()) {
+    stored_ = *std::move(stored);
+    return stored_->LoadOutputs(report_);
+  }
   if (!absl::IsNotFound(stored.status())) return stored.status();
   // Its TTL has passed.
-  report->file_errors["."] = "the Job was deleted before any outputs were read";
+  report_->file_errors["."] = "the Job was deleted before any outputs were read";
   return absl::OkStatus();
 }
 
-absl::Status ReadReportLog(ClusterAccess* cluster, const ObjectRef& job, JobReport* report) {
+absl::Status ReportReader::ReadLog() {
   // The node's copy needs only the right to read logs, and serves whatever is wrong with this one.
   absl::StatusOr<blobs::DecodedLog> stored = absl::NotFoundError("");
-  if (!report->streams_merged) stored = ReadStoredLog(cluster, job, *report);
+  if (stored_ != nullptr) stored = stored_->ReadLog();
   if (stored.ok()) {
-    report->output = std::move(stored->output);
-    report->out = std::move(stored->out);
-    report->err = stored->losses + stored->err;
-    report->log_error = LogErrorOf(stored->losses);
+    report_->output = std::move(stored->output);
+    report_->out = std::move(stored->out);
+    report_->err = stored->losses + stored->err;
+    report_->log_error = LogErrorOf(stored->losses);
     return absl::OkStatus();
   }
-  absl::Status read = ReadLastContainerLog(cluster, job.name_space, report);
+  absl::Status read = ReadLastContainerLog(cluster_, job_.name_space, report_);
   if (!absl::IsNotFound(read) && !absl::IsFailedPrecondition(read)) return read;
-  report->log_error = absl::StrCat("the log is not available: ", read.message());
+  report_->log_error = absl::StrCat("the log is not available: ", read.message());
   if (!absl::IsNotFound(stored.status())) {
-    absl::StrAppend(&report->log_error,
+    absl::StrAppend(&report_->log_error,
                     "; cannot read its stored copy: ", stored.status().message());
   }
   return absl::OkStatus();

@@ -124,10 +124,9 @@ class JobWait final : public Operation<JobReport> {
     SKIFF_ASSIGN_OR_RETURN(
         static_cast<JobResult&>(report),
         cluster_->UseObjects([&](Objects& objects) { return ResultOfLastState(objects, job); }));
-    if (options_.read_files || options_.read_log) {
-      SKIFF_RETURN_IF_ERROR(ReadReportFiles(cluster_, RefOfJob(*job), &report));
-    }
-    if (options_.read_log) SKIFF_RETURN_IF_ERROR(ReadReportLog(cluster_, RefOfJob(*job), &report));
+    ReportReader reader(cluster_, RefOfJob(*job), &report);
+    if (options_.read_files || options_.read_log) SKIFF_RETURN_IF_ERROR(reader.ReadFiles());
+    if (options_.read_log) SKIFF_RETURN_IF_ERROR(reader.ReadLog());
     return Result::Of(std::move(report));
   }
 
