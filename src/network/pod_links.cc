@@ -123,8 +123,8 @@ absl::Status PodLinks::PassGate(const std::string& pod_uid, Rtnetlink* pod_routi
     MutexLock lock(&mutex_);
     const bool leased = leases_.contains(pod_uid);
     SKIFF_ASSIGN_OR_RETURN(number, Lease(pod_uid));
-    if (leased && routing_.GetLink(PodLinkName(number)).ok() &&
-        pod_routing->GetLink(kPodInterface).ok()) {
+    if (leased && pod_routing->GetLink(kPodInterface).ok() &&
+        routing_.GetLink(PodLinkName(number)).ok()) {
       return absl::OkStatus();
     }
   }
@@ -135,7 +135,6 @@ absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t 
   SKIFF_ASSIGN_OR_RETURN(const NetworkNamespace pod, NetworkNamespace::OfProcess(head_pid));
   SKIFF_ASSIGN_OR_RETURN(Rtnetlink pod_routing, Rtnetlink::Open(pod));
   SKIFF_RETURN_IF_ERROR(PassGate(pod_uid, &pod_routing));
-  const NodeLayout& layout = node_->layout();
   MutexLock lock(&mutex_);
   SKIFF_ASSIGN_OR_RETURN(const uint32_t number, Lease(pod_uid));
   SKIFF_RETURN_IF_ERROR(EnsurePair(number, pod, &pod_routing));
@@ -153,6 +152,17 @@ absl::StatusOr<PodAddress> PodLinks::Attach(const std::string& pod_uid, int64_t 
     SKIFF_RETURN_IF_ERROR(pod_routing.SetRoute({.link = inner.index, .gateway = ipv4->router()}));
   }
   SKIFF_RETURN_IF_ERROR(ConfigureIpv6(number, outer.index, inner.index, pod, &pod_routing));
+  return AddressOf(number);
+}
+
+absl::StatusOr<PodAddress> PodLinks::Reserve(const std::string& pod_uid) {
+  MutexLock lock(&mutex_);
+  SKIFF_ASSIGN_OR_RETURN(const uint32_t number, Lease(pod_uid));
+  return AddressOf(number);
+}
+
+PodAddress PodLinks::AddressOf(uint32_t number) const {
+  const NodeLayout& layout = node_->layout();
   PodAddress given{(layout.pods.base + number).ToString(), AddressBits(layout.family()),
                    layout.router().ToString()};
   if (node_->layouts().size() > 1)

@@ -30,6 +30,7 @@ class PodLinks final : public PodNetwork {
 
   // Also recreates a link that was deleted.
   absl::StatusOr<PodAddress> Attach(const std::string& pod_uid, int64_t head_pid) override;
+  absl::StatusOr<PodAddress> Reserve(const std::string& pod_uid) override;
   absl::Status Detach(const std::string& pod_uid) override;
   // Also deletes pod links that have no lease.
   absl::Status Retain(const std::set<std::string>& pod_uids) override;
@@ -57,6 +58,7 @@ class PodLinks final : public PodNetwork {
   std::string KeyPath(const std::string& pod_uid) const {
     return lease_dir_ + "/" + pod_uid + ".key";
   }
+  PodAddress AddressOf(uint32_t number) const;
   absl::Status PassGate(const std::string& pod_uid, Rtnetlink* pod_routing);
   absl::StatusOr<uint32_t> Lease(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Release(const std::string& pod_uid) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

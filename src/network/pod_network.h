@@ -34,6 +34,8 @@ class PodNetwork {
   virtual absl::Status Detach(const std::string& pod_uid) = 0;
   // Takes the addresses of all other pods away: what a manager that was killed could not.
   virtual absl::Status Retain(const std::set<std::string>& pod_uids) = 0;
+  // Returns the address that Attach will give the pod, and keeps it until Detach.
+  virtual absl::StatusOr<PodAddress> Reserve(const std::string& pod_uid) = 0;
   // Before Attach: reserves for the pod the address of an earlier pod with the same `key`, or else
   // any. Returns false, and reserves none, while one of the pods in `leaving` has such an address.
   virtual absl::StatusOr<bool> KeepAddress(const std::string& /*pod_uid*/,

@@ -22,6 +22,9 @@ class SimulatedNetwork final : public PodNetwork {
   explicit SimulatedNetwork(const std::string& subnets);
 
   absl::StatusOr<PodAddress> Attach(const std::string& pod_uid, int64_t head_pid) override;
+  absl::StatusOr<PodAddress> Reserve(const std::string& pod_uid) override {
+    return Attach(pod_uid, 0);
+  }
   absl::Status Detach(const std::string& pod_uid) override;
   absl::Status Retain(const std::set<std::string>& pod_uids) override;
 

@@ -124,6 +124,7 @@ void Node::Start() {
 
 void Node::StartOnLoop() {
   running_ = true;
+  if (!options_.lightweight && !options_.state_dir.empty()) spare_disk_.Discard();
   AdoptFound();
   pods_informer_.AddHandler(
       [this](const api::ObjectPtr& before, const api::ObjectPtr& now) { OnPod(before, now); });
@@ -154,7 +155,7 @@ void Node::StartOnLoop() {
 
 bool Node::Settled() const {
   return running_ && node_informer_.current() && pods_informer_.current() && actions_ == 0 &&
-         node_status_.Settled() && volume_deleter_->Settled() &&
+         node_status_.Settled() && volume_deleter_->Settled() && releases_.empty() &&
          std::none_of(pods_.begin(), pods_.end(), [](const auto& entry) {
            const Pod& pod = *entry.second;
            return pod.dirty || (pod.awaits_admission && !pod.memory.refusal) ||
@@ -567,6 +568,10 @@ void Node::Sync(const std::string& uid) {
 
 bool Node::MustWait(const std::string& uid, Pod& pod, const PodPlan& plan) {
   const bool starts = plan.action == PodPlan::Action::kStartContainer;
+  if (plan.action == PodPlan::Action::kRelease && uv_loop_ != nullptr &&
+      releases_.Holds(uid, pod)) {
+    return true;
+  }
   return WaitsForImage(pod, plan) || shutdown_.Forbids(pod, plan) ||
          (starts && ((csi_ && csi_->IsPending(uid)) || run_inputs_.IsPending(uid)));
 }
@@ -597,13 +602,14 @@ PodPlaces Node::PlacesOf(const std::string& uid, const Pod& pod) const {
   places.node_memory_bytes = options_.memory_bytes;
   places.node_disk_bytes = options_.disk_bytes;
   places.cluster_dns = options_.cluster_dns;
-  if (places.cluster_dns.empty() && !dns_service_ip_.empty())
-    places.cluster_dns = {dns_service_ip_};
+  if (places.cluster_dns.empty() && !services_.dns_ip().empty())
+    places.cluster_dns = {services_.dns_ip()};
   places.cluster_domain = options_.cluster_domain;
   return places;
 }
 
 void Node::Halt() {
+  releases_.Flush();
   running_ = false;
   node_status_.Stop();
   pods_informer_.Stop();
@@ -654,6 +660,7 @@ absl::Status Node::Stop(bool remove_pods) {
     if (remove_pods) hook.runtime->KillContainer(hook.uid, hook.container).IgnoreError();
   }
   done.WaitForNotification();
+  spare_disk_.Stop();
   return remove_pods ? RemoveAllPods() : absl::OkStatus();
 }
 

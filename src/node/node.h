@@ -23,12 +23,14 @@
 #include "client/node_api.h"
 #include "node/containers/pod_spec.h"
 #include "node/containers/run_inputs.h"
+#include "node/containers/service_lookup.h"
 #include "node/devices/device_allocator.h"
 #include "node/eviction/evictor.h"
 #include "node/logs/log_links.h"
 #include "node/logs/logs.h"
 #include "node/plugins/plugin_registry.h"
 #include "node/pods/node_context.h"
+#include "node/pods/release_batch.h"
 #include "node/probes/pod_probes.h"
 #include "node/stats/report_reader.h"
 #include "node/stats/stats_sampler.h"
@@ -37,6 +39,7 @@
 #include "node/status/pod_status_writer.h"
 #include "node/termination/pod_shutdown.h"
 #include "node/volumes/pod_volumes.h"
+#include "node/volumes/spare_disk.h"
 
 namespace skiff::node {
 
@@ -177,9 +180,9 @@ class Node final : public client::NodeApi, private PodWorkers {
   PodPlaces PlacesOf(const std::string& uid, const Pod& pod) const override;
   PodPtr Find(const std::string& uid) const { return context_.Find(uid); }
   void Postpone(const std::string& uid, const absl::Status& why) override;
-  void FetchServices(const std::string& uid, std::function<void(absl::StatusOr<Variables>)> done);
-  // Reads the address of the kube-dns Service into dns_service_ip_.
-  void FetchClusterDns(const std::string& uid, std::function<void()> then);
+  // Returns the network that the next start of a container must connect the pod to, or null.
+  network::PodNetwork* NetworkToConnect(const Pod& pod) const;
+  void OnSandboxFailure(const std::string& uid, const absl::Status& status);
   void LaunchContainer(const std::string& uid, const PodPlan& plan, const References& references,
                        Variables services);
   runtime::Runtime* RuntimeFor(const corev1::Pod& pod) const;
@@ -224,7 +227,6 @@ class Node final : public client::NodeApi, private PodWorkers {
        WorkPool* pool, Logger logger, Metrics* metrics);
 
   const NodeOptions options_;
-  std::string dns_service_ip_;  // The last known ClusterIP of kube-dns.
   client::Client* const client_;
   Executor* const loop_;
   UvExecutor* const uv_loop_;  // The same; null if it is another kind.
@@ -262,6 +264,9 @@ class Node final : public client::NodeApi, private PodWorkers {
   ReportReader reports_;
   NodeStatusWriter node_status_{context_, evictor_, device_plugins_, [this] { OnHeartbeat(); }};
   LimitationReporter limitations_{context_};
+  ServiceLookup services_{context_};
+  ReleaseBatch releases_{context_};
+  SpareDisk spare_disk_{options_.state_dir + "/" + kSpareDiskFile};
 
   CountedPool pool_{this, /*own_threads=*/0};
   CountedPool probes_pool_{this, CountedPool::kOneEach};

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "api/container_annotations.h"
 #include "api/egress.h"
-#include "api/system_objects.h"
 #include "base/status.h"
 #include "node/config/pod_rules.h"
 #include "node/containers/image_settings.h"
@@ -20,6 +19,7 @@
 #include "node/devices/device_assignment.h"
 #include "node/node.h"
 #include "node/pods/address_claim.h"
+#include "node/pods/pending_link.h"
 #include "node/pods/resize.h"
 #include "node/probes/handlers.h"
 #include "node/termination/shim_limits.h"
@@ -68,6 +68,14 @@ std::unique_ptr<corev1::Container> WithoutSimulatedEnv(const NodeOptions& option
   bare->clear_env_from();
   for (auto& mount : *bare->mutable_volume_mounts()) mount.clear_sub_path_expr();
   return bare;
+}
+
+// Returns the pod as its containers are started: without a resize that has to wait.
+api::ObjectPtr WithAllocatedResources(const PodRecord& pod) {
+  if (!pod.memory.resize.delay) return pod.object;
+  auto allocated = pod.object->CopyAs<corev1::Pod>();
+  *allocated->mutable_spec() = AllocatedSpec(pod.object->As<corev1::Pod>(), pod.memory);
+  return api::Object::Make(std::move(allocated));
 }
 
 }  // namespace
@@ -219,6 +227,7 @@ void Node::Release(const std::string& uid) {
 }
 
 void Node::Remove(const std::string& uid) {
+  services_.Forget(uid);
   runtime::Runtime* runtime = Find(uid)->runtime;
   RunAction(
       uid,
@@ -278,10 +287,13 @@ void Node::StartSandbox(const std::string& uid) {
   ResizeMemory resize = pod->memory.resize;
   if (typed.status().qos_class() == "BestEffort") resize.given.clear();  // It cannot be resized.
   const bool makes_directories = !has_pod_directories_ && !places.volumes_dir.empty();
+  pod->link_is_pending = network != nullptr && runtime->HasShims() && uv_loop_ != nullptr;
+  releases_.OnPodStart();
   RunAction(
       uid,
       [this, runtime, spec, network, address, makes_directories, places, object = pod->object,
-       claim = AddressClaim(context_, typed), resize = std::move(resize)]() -> absl::Status {
+       only_reserves = pod->link_is_pending, claim = AddressClaim(context_, typed),
+       resize = std::move(resize)]() -> absl::Status {
         SKIFF_RETURN_IF_ERROR(claim.Submit(network));
         if (makes_directories) {
           runtime::MakeSpreadDirectory(options_.state_dir + "/volumes");
@@ -289,10 +301,11 @@ void Node::StartSandbox(const std::string& uid) {
         }
         SKIFF_RETURN_IF_ERROR(KeepResizeRecord(places.volumes_dir, resize));
         MakeEmptyDirsForDrivers(object->As<corev1::Pod>(), places);
-        const auto mounting = MountPodDiskAhead(object->As<corev1::Pod>(), places);
+        const auto mounting = MountPodDiskAhead(object->As<corev1::Pod>(), places, &spare_disk_);
         SKIFF_ASSIGN_OR_RETURN(const runtime::PodState state, runtime->StartPod(spec));
         if (network == nullptr) return absl::OkStatus();
-        SKIFF_ASSIGN_OR_RETURN(*address, network->Attach(spec.uid, state.head_pid));
+        SKIFF_ASSIGN_OR_RETURN(*address, only_reserves ? network->Reserve(spec.uid)
+                                                       : network->Attach(spec.uid, state.head_pid));
         return absl::OkStatus();
       },
       [this, uid, address, makes_directories](const absl::Status& status) {
@@ -306,10 +319,25 @@ void Node::StartSandbox(const std::string& uid) {
         // Tried again after a while: half a sandbox is none.
         started->state.reset();
         if (AddressClaim::MustWait(status)) return Pause(uid, kAddressRetry);
-        Say(*started, "Warning", "FailedCreatePodSandBox",
-            absl::StrCat("Failed to create pod sandbox: ", status.message()));
-        Pause(uid, kRetry);
+        OnSandboxFailure(uid, status);
       });
+  if (runtime->HasShims()) services_.Prefetch(uid);
+}
+
+void Node::OnSandboxFailure(const std::string& uid, const absl::Status& status) {
+  Say(*Find(uid), "Warning", "FailedCreatePodSandBox",
+      absl::StrCat("Failed to create pod sandbox: ", status.message()));
+  Pause(uid, kRetry);
+}
+
+// An earlier kubelet may have been killed between the address and the link.
+network::PodNetwork* Node::NetworkToConnect(const Pod& pod) const {
+  if (!pod.state || !pod.runtime->HasShims() || uv_loop_ == nullptr ||
+      !context_.HasOwnAddress(pod)) {
+    return nullptr;
+  }
+  return pod.link_is_pending || pod.state->containers.empty() ? context_.NetworkOf(*pod.runtime)
+                                                              : nullptr;
 }
 
 void Node::PrepareDevices(const std::string& uid, const PodPlan& plan) {
@@ -333,12 +361,10 @@ void Node::StartContainer(const std::string& uid, const PodPlan& plan) {
                        plan](const absl::StatusOr<References>& references) {
     if (!*alive) return;
     if (!references.ok()) return Postpone(uid, references.status());
-    FetchServices(uid, [this, uid, plan,
-                        references = *references](const absl::StatusOr<Variables>& services) {
+    services_.Fetch(uid, [this, uid, plan,
+                          references = *references](const absl::StatusOr<Variables>& services) {
       if (!services.ok()) return Postpone(uid, services.status());
-      FetchClusterDns(uid, [this, uid, plan, references, env = *services] {
-        LaunchContainer(uid, plan, references, env);
-      });
+      LaunchContainer(uid, plan, references, *services);
     });
   };
   const auto& typed = pod->object->As<corev1::Pod>();
@@ -363,56 +389,6 @@ void Node::Postpone(const std::string& uid, const absl::Status& why) {
   Pause(uid, kRetry);
 }
 
-// The addresses of services, as environment. Those of the pod's namespace only if it wants them.
-void Node::FetchServices(const std::string& uid,
-                         std::function<void(absl::StatusOr<Variables>)> done) {
-  const PodPtr pod = Find(uid);
-  if (pod == nullptr || pod->object == nullptr || !pod->runtime->RunsProcesses()) {
-    return done(Variables());
-  }
-  const auto& spec = pod->object->As<corev1::Pod>().spec();
-  const bool links = !spec.has_enable_service_links() || spec.enable_service_links();
-  const std::string name_space = pod->object->meta().namespace_();
-  client_->Get(api::ResourceOf<corev1::Service>(), "default", "kubernetes", loop_,
-               [this, alive = alive_, links, name_space,
-                done = std::move(done)](const absl::StatusOr<api::ObjectPtr>& master) mutable {
-                 if (!*alive) return;
-                 if (!master.ok() && !absl::IsNotFound(master.status()))
-                   return done(master.status());
-                 std::vector<api::ObjectPtr> found;
-                 if (master.ok()) found.push_back(*master);
-                 if (!links) return done(ServiceVariables(found, name_space, links));
-                 client::ListOptions options;
-                 options.name_space = name_space;
-                 client_->List(
-                     api::ResourceOf<corev1::Service>(), options, loop_,
-                     [alive, links, name_space, found = std::move(found), done = std::move(done)](
-                         const absl::StatusOr<client::ListResult>& list) mutable {
-                       if (!*alive) return;
-                       if (!list.ok()) return done(list.status());
-                       found.insert(found.end(), list->items.begin(), list->items.end());
-                       done(ServiceVariables(found, name_space, links));
-                     });
-               });
-}
-
-void Node::FetchClusterDns(const std::string& uid, std::function<void()> then) {
-  const PodPtr pod = Find(uid);
-  if (pod == nullptr || PlacesOf(uid, *pod).files_dir.empty()) return then();
-  client_->Get(api::ResourceOf<corev1::Service>(), api::kDnsServiceNamespace, api::kDnsServiceName,
-               loop_,
-               [this, alive = alive_, uid,
-                then = std::move(then)](const absl::StatusOr<api::ObjectPtr>& service) {
-                 if (!*alive) return;
-                 // A deleted Service comes back at its last address.
-                 if (absl::IsNotFound(service.status())) return then();
-                 if (!service.ok()) return Postpone(uid, service.status());
-                 const std::string& ip = (*service)->As<corev1::Service>().spec().cluster_ip();
-                 if (!ip.empty() && ip != "None") dns_service_ip_ = ip;
-                 then();
-               });
-}
-
 void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
                            const References& references, Variables services) {
   const PodPtr now = Find(uid);
@@ -421,13 +397,8 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
     now->busy = false;
     return Sync(uid);
   }
-  api::ObjectPtr object = now->object;
   Judge(uid, *now);  // It may have asked for more while its references were fetched.
-  if (now->memory.resize.delay) {
-    auto allocated = object->CopyAs<corev1::Pod>();
-    *allocated->mutable_spec() = AllocatedSpec(object->As<corev1::Pod>(), now->memory);
-    object = api::Object::Make(std::move(allocated));
-  }
+  const api::ObjectPtr object = WithAllocatedResources(*now);
   runtime::Runtime* runtime = now->runtime;
   PodPlaces places = PlacesOf(uid, *now);
   places.service_env = std::move(services);
@@ -440,12 +411,15 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
     return Look(uid);
   }
   const absl::Time deadline = ShimDeadlineOf(object->As<corev1::Pod>(), now->reporting.start_time);
+  const auto linked = std::make_shared<absl::Status>();
   RunAction(
       uid,
       [runtime, object, plan, deadline, places, references, uid, options = &options_,
        inputs = StagingSource{*std::move(inputs), options_.blob_cache, &running_},
        puller = PullerOf(*now), add_plugin_devices = devices_.EditFor(uid, plan.container),
-       check_image = ImageCheck(*now, plan.container)]() -> absl::Status {
+       check_image = ImageCheck(*now, plan.container), network = NetworkToConnect(*now),
+       linked]() -> absl::Status {
+        PendingLink link(network, runtime, uid, linked.get());
         const auto& typed = object->As<corev1::Pod>();
         const ContainerPtr container = FindSpec(typed, plan.container);
         if (container == nullptr) return absl::OkStatus();
@@ -470,9 +444,12 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         SKIFF_RETURN_IF_ERROR(add_plugin_devices(&*spec));
         SKIFF_RETURN_IF_ERROR(StageRunFiles(typed, places, references, inputs, &*spec));
         spec->limits = ShimLimitsOf(typed, *container, deadline);
+        spec->before_start = [&link] { return link.Wait(); };
         return runtime->StartContainer(uid, *spec).status();
       },
-      [this, uid, plan, object, deadline](const absl::Status& status) {
+      [this, uid, plan, object, deadline, linked](const absl::Status& status) {
+        Find(uid)->link_is_pending = !linked->ok();
+        if (!linked->ok()) return OnSandboxFailure(uid, *linked);
         const ContainerPtr container = FindSpec(object->As<corev1::Pod>(), plan.container);
         if (status.ok() && container != nullptr) {
           Find(uid)->memory.resize.given[plan.container] = container->resources();

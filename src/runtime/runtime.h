@@ -177,6 +177,9 @@ struct ContainerSpec {
   ContainerFiles files;           // Only runtimes with shims use them.
   std::vector<OciHook> hooks;     // Only `linux/` runs them.
   ShimLimits limits;
+  // Runtimes with shims call it just before they create the container's process, and return its
+  // error. It may be empty.
+  std::function<absl::Status()> before_start;
 };
 
 enum class ContainerPhase { kCreated, kRunning, kExited };

@@ -18,6 +18,8 @@
 #include "network/node_namespace.h"
 #include "node/volumes/host_paths.h"
 #include "node/volumes/mounts.h"
+#include "node/volumes/spare_disk.h"
+#include "runtime/file_tree.h"
 #include "runtime/linux/cgroup.h"
 #include "runtime/linux/records.h"
 #include "runtime/linux/sandbox_watch.h"
@@ -155,6 +157,7 @@ absl::StatusOr<int> RemoveLeftovers(const std::string& data_dir) {
   for (const Path& node : Subdirectories(data_dir + "/nodes")) {
     result.Update(UnmountPodVolumes(node));
     result.Update(node::ReleaseHostPaths(node));
+    result.Update(runtime::RemoveTree(node / node::kSpareDiskFile));
   }
   if (const auto stand_in = RootlessNetwork::Adopt(data_dir + "/rootless-network")) {
     if (!is_copy) stand_in->Remove();

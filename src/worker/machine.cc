@@ -355,7 +355,8 @@ absl::Status Machine::OpenNetwork(int index, const Layouts& layouts, NodeParts* 
   network::PodLinks* const links = parts->network->pods();
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::PodState> pods, parts->containers->List());
   for (const runtime::PodState& pod : pods) {
-    if (!pod.alive || !links->HasLease(pod.uid)) continue;
+    // The kubelet connects a pod before its first container, and knows its egress rules by then.
+    if (!pod.alive || pod.containers.empty() || !links->HasLease(pod.uid)) continue;
     if (const auto attached = links->Attach(pod.uid, pod.head_pid); !attached.ok()) {
       logger.Error("cannot reconnect pod %s: %s", pod.uid, attached.status().message());
     }

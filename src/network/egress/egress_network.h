@@ -34,6 +34,9 @@ class EgressNetwork final : public PodNetwork {
   absl::StatusOr<PodAddress> Attach(const std::string& pod_uid, int64_t head_pid) override {
     return links_->Attach(pod_uid, head_pid);
   }
+  absl::StatusOr<PodAddress> Reserve(const std::string& pod_uid) override {
+    return links_->Reserve(pod_uid);
+  }
   absl::Status Detach(const std::string& pod_uid) override;
   absl::Status Retain(const std::set<std::string>& pod_uids) override;
   absl::StatusOr<bool> KeepAddress(const std::string& pod_uid, const std::string& key,

@@ -160,6 +160,11 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
         [self](const absl::Status& status) { self->OnStep(status); }, /*tears_down=*/true);
   }
 
+  bool HoldsLeases() const {
+    return results_.secrets.empty() || results_.secrets[0].contains(client::kLogBlobKey) ||
+           results_.secrets[0].contains(client::kOutputsBlobKey);
+  }
+
   void Finish(PodRecord& pod, const absl::Status& status) {
     const absl::Status& outputs = status.ok() ? results_.outputs : status;
     const absl::Status& log = status.ok() ? results_.log : status;
@@ -169,6 +174,10 @@ class OutputUpload : public std::enable_shared_from_this<OutputUpload> {
     if (!log.ok() && pod.memory.output_error.empty() && !IsDeleted(pod)) {
       node_.RecordEvent(pod, "Warning", "FailedToStoreLog",
                         absl::StrCat("The log will be deleted with the pod: ", log.message()));
+    }
+    if (!pod.dirty && !HoldsLeases()) {
+      pod.busy = false;
+      return node_.workers.Sync(uid_);
     }
     // The action also reads the pod's state again, and syncs the pod.
     node_.workers.RunAction(

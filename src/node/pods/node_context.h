@@ -40,6 +40,8 @@ struct PodRecord {
   bool detached = false;          // Its address has been released.
   bool stale_volumes = false;     // The content of its volumes has changed.
   bool awaits_admission = false;  // LimitationReporter keeps the pod from being synced.
+  bool link_is_pending = false;   // It has its address; the start of a container connects it.
+  bool release_is_due = false;    // ReleaseBatch no longer delays its teardown.
   Executor::TimerId wake = 0;
   std::map<std::string, bool> ready;  // The results of readiness probes, by container.
   // How often probes have ended so, by container, probe type and result.

@@ -1,6 +1,7 @@
 #include "node/volumes/pod_disk.h"
 
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -11,6 +12,7 @@
 #include "api/pod_isolation.h"
 #include "api/pod_resources.h"
 #include "base/status.h"
+#include "node/volumes/spare_disk.h"
 #include "node/volumes/volumes.h"
 #include "runtime/file_tree.h"
 #include "runtime/linux/bounded_disk.h"
@@ -50,8 +52,15 @@ int64_t PodDiskBytes(const corev1::Pod& pod) {
   return limit == limits.end() ? 0 : limit->second.Value();
 }
 
-std::unique_ptr<TaskThread> MountPodDiskAhead(const corev1::Pod& pod, const PodPlaces& places) {
+std::unique_ptr<TaskThread> MountPodDiskAhead(const corev1::Pod& pod, const PodPlaces& places,
+                                              SpareDisk* spare) {
   if (!HasPodDisk(pod, places)) return nullptr;
+  const std::string disk = PodDiskDir(places.volumes_dir);
+  // A directory that exists already may have a file system with the pod's volumes.
+  if (MakeVolumesDir(places.volumes_dir).ok() && mkdir(disk.c_str(), 0777) == 0 &&
+      spare->MountOn(disk, PodDiskBytes(pod))) {
+    return nullptr;
+  }
   Executor::Task mount = [&pod, &places] { MountPodDisk(pod, places.volumes_dir).IgnoreError(); };
   return TaskThread::Start(&mount).value_or(nullptr);
 }

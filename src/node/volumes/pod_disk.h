@@ -18,10 +18,13 @@ namespace skiff::node {
 // Returns the size of the pod's file system, or 0 if it asks for none. Pure.
 int64_t PodDiskBytes(const corev1::Pod& pod);
 
-// Begins to mount the pod's file system on another thread, which the result joins; the
-// arguments must outlive that. Null if the pod has none. A failure is left to MakeScratchDir, which
-// tries again.
-std::unique_ptr<TaskThread> MountPodDiskAhead(const corev1::Pod& pod, const PodPlaces& places);
+class SpareDisk;
+
+// Mounts the spare as the pod's file system, or else begins to create one on another thread, which
+// the result joins; the arguments must outlive that. Null if there is nothing to wait for. A
+// failure is left to MakeScratchDir, which tries again.
+std::unique_ptr<TaskThread> MountPodDiskAhead(const corev1::Pod& pod, const PodPlaces& places,
+                                              SpareDisk* spare);
 
 // Returns the directory on the pod's file system for the files of one container, after removing
 // those of its earlier attempts. Mounts the file system if necessary. Empty if the pod has none.

@@ -5,11 +5,14 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <map>
 #include <memory>
 
@@ -25,6 +28,7 @@ namespace skiff::runtime {
 namespace {
 
 constexpr char kLoopControl[] = "/dev/loop-control";
+constexpr char kDiskImageName[] = "/image";
 constexpr int64_t kDiskBlockBytes = 4096;
 constexpr int64_t kSmallestDiskBytes = 1 << 20;
 constexpr size_t kMostCachedFormats = 16;
@@ -88,11 +92,19 @@ absl::StatusOr<std::shared_ptr<const DiskFormat>> FormatFor(int64_t bytes) {
   return cache->by_size[bytes] = std::make_shared<const DiskFormat>(std::move(format));
 }
 
-absl::StatusOr<UniqueFd> CreateDiskImage(const std::string& dir, int64_t bytes) {
+// `is_named` leaves the file at `path`.
+absl::StatusOr<UniqueFd> CreateDiskImage(const std::string& path, int64_t bytes, bool is_named) {
+  struct statvfs host;
+  const std::string dir = path.substr(0, path.rfind('/'));
+  if (statvfs(dir.c_str(), &host) != 0) return ErrnoStatus(errno, dir);
+  const auto host_bytes = static_cast<int64_t>(host.f_blocks * host.f_frsize);
+  if (host_bytes > 0) bytes = std::min(bytes, host_bytes);
+  bytes = std::max(bytes, kSmallestDiskBytes) / kDiskBlockBytes * kDiskBlockBytes;
   SKIFF_ASSIGN_OR_RETURN(const auto format, FormatFor(bytes));
-  const std::string path = dir + "/image";
-  UniqueFd image(open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!image.valid() || unlink(path.c_str()) != 0 || ftruncate(image.get(), bytes) != 0) {
+  unlink(path.c_str());
+  UniqueFd image(open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!image.valid() || (!is_named && unlink(path.c_str()) != 0) ||
+      ftruncate(image.get(), bytes) != 0) {
     return ErrnoStatus(errno, path);
   }
   for (const auto& [offset, block] : *format) {
@@ -100,6 +112,13 @@ absl::StatusOr<UniqueFd> CreateDiskImage(const std::string& dir, int64_t bytes) 
     if (written != kDiskBlockBytes) return ErrnoStatus(written < 0 ? errno : ENOSPC, path);
   }
   return image;
+}
+
+absl::Status MountDiskDevice(const std::string& device, const std::string& dir) {
+  if (mount(device.c_str(), dir.c_str(), "ext4", MS_NODEV, "nobarrier,noinit_itable") != 0) {
+    return ErrnoStatus(errno, absl::StrCat("mount ", device, " as ext4"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -139,17 +158,67 @@ std::optional<MissingFeature> MissingBoundedDisks() {
 }
 
 absl::Status MountBoundedDisk(const std::string& dir, int64_t bytes) {
-  struct statvfs host;
-  if (statvfs(dir.c_str(), &host) != 0) return ErrnoStatus(errno, dir);
-  const auto host_bytes = static_cast<int64_t>(host.f_blocks * host.f_frsize);
-  if (host_bytes > 0) bytes = std::min(bytes, host_bytes);
-  bytes = std::max(bytes, kSmallestDiskBytes) / kDiskBlockBytes * kDiskBlockBytes;
-  SKIFF_ASSIGN_OR_RETURN(const UniqueFd image, CreateDiskImage(dir, bytes));
+  SKIFF_ASSIGN_OR_RETURN(const UniqueFd image,
+                         CreateDiskImage(dir + kDiskImageName, bytes, /*is_named=*/false));
   std::string path;
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd device, AttachLoopDevice(image, &path));
-  if (mount(path.c_str(), dir.c_str(), "ext4", MS_NODEV, "nobarrier,noinit_itable") != 0) {
-    return ErrnoStatus(errno, absl::StrCat("mount ", path, " as ext4"));
+  return MountDiskDevice(path, dir);
+}
+
+absl::StatusOr<DetachedDisk> DetachedDisk::Create(const std::string& image_path, int64_t bytes,
+                                                  const std::vector<std::string>& directories) {
+  absl::StatusOr<DetachedDisk> disk = TryToCreate(image_path, bytes, directories);
+  if (!disk.ok()) unlink(image_path.c_str());
+  return disk;
+}
+
+absl::StatusOr<DetachedDisk> DetachedDisk::TryToCreate(
+    const std::string& image_path, int64_t bytes, const std::vector<std::string>& directories) {
+  SKIFF_ASSIGN_OR_RETURN(const UniqueFd image,
+                         CreateDiskImage(image_path, bytes, /*is_named=*/true));
+  std::string path;
+  SKIFF_ASSIGN_OR_RETURN(const UniqueFd device, AttachLoopDevice(image, &path));
+  const UniqueFd context(static_cast<int>(syscall(SYS_fsopen, "ext4", FSOPEN_CLOEXEC)));
+  const auto configure = [&context](unsigned command, const char* key, const char* value) {
+    return syscall(SYS_fsconfig, context.get(), command, key, value, 0) == 0;
+  };
+  if (!context.valid() || !configure(FSCONFIG_SET_STRING, "source", path.c_str()) ||
+      !configure(FSCONFIG_SET_FLAG, "nobarrier", nullptr) ||
+      !configure(FSCONFIG_SET_FLAG, "noinit_itable", nullptr) ||
+      !configure(FSCONFIG_CMD_CREATE, nullptr, nullptr)) {
+    return ErrnoStatus(errno, "open the file system on " + path);
   }
+  const UniqueFd mount(
+      static_cast<int>(syscall(SYS_fsmount, context.get(), FSMOUNT_CLOEXEC, MOUNT_ATTR_NODEV)));
+  if (!mount.valid()) return ErrnoStatus(errno, "mount " + path);
+  // A forked child would keep an O_PATH descriptor, which that of a mount is.
+  UniqueFd root(openat(mount.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!root.valid()) return ErrnoStatus(errno, "open the file system on " + path);
+  for (const std::string& name : directories) {
+    if (mkdirat(root.get(), name.c_str(), 0777) != 0) return ErrnoStatus(errno, name);
+  }
+  return DetachedDisk(image_path, path, std::move(root));
+}
+
+DetachedDisk& DetachedDisk::operator=(DetachedDisk&& other) noexcept {
+  std::swap(image_path_, other.image_path_);
+  std::swap(device_path_, other.device_path_);
+  std::swap(root_, other.root_);
+  return *this;
+}
+
+DetachedDisk::~DetachedDisk() {
+  if (root_.valid()) unlink(image_path_.c_str());
+}
+
+absl::Status DetachedDisk::MountOn(const std::string& dir) {
+  // The loop device keeps showing the last name of its file, and so tells whose it is.
+  const std::string image = dir + kDiskImageName;
+  if (rename(image_path_.c_str(), image.c_str()) != 0 || unlink(image.c_str()) != 0) {
+    return ErrnoStatus(errno, image);
+  }
+  SKIFF_RETURN_IF_ERROR(MountDiskDevice(device_path_, dir));  // It shares the open file system.
+  root_.Reset();
   return absl::OkStatus();
 }
 

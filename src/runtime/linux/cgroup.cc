@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -63,6 +64,18 @@ absl::Status MakeDirs(const std::string& path) {
   std::error_code error;
   CreateOwnedDirectories(path, error);
   return error ? ErrnoStatus(error.value(), path) : absl::OkStatus();
+}
+
+// Another Skiff on this machine that ends removes the groups that all share, if they are empty:
+// perhaps between two steps of `make`.
+absl::Status RetryWhileParentsVanish(absl::FunctionRef<absl::Status()> make) {
+  constexpr int kTries = 100;
+  absl::Status made;
+  for (int tries = 0; tries < kTries; ++tries) {
+    made = make();
+    if (!absl::IsNotFound(made)) break;
+  }
+  return made;
 }
 
 // The number after `name ` in a file of such lines.
@@ -283,15 +296,7 @@ absl::Status Cgroups::EnableControllers(const std::string& group) const {
 
 absl::Status Cgroups::Make(const std::string& group, const Resources& limits, bool whole) const {
   if (!usable()) return absl::OkStatus();
-  // Another Skiff on this machine that ends removes the groups that all share, if they are empty:
-  // perhaps between two steps of this.
-  constexpr int kTries = 100;
-  absl::Status made;
-  for (int tries = 0; tries < kTries; ++tries) {
-    made = TryToMake(group, limits, whole);
-    if (!absl::IsNotFound(made)) break;
-  }
-  return made;
+  return RetryWhileParentsVanish([&] { return TryToMake(group, limits, whole); });
 }
 
 absl::Status Cgroups::TryToMake(const std::string& group, const Resources& limits,
@@ -312,7 +317,8 @@ absl::Status Cgroups::LimitPids(const std::string& group, int64_t limit) const {
 }
 
 absl::Status Cgroups::MakeBare(const std::string& group) const {
-  return usable() ? MakeDirs(V2(group)) : absl::OkStatus();
+  if (!usable()) return absl::OkStatus();
+  return RetryWhileParentsVanish([&] { return MakeDirs(V2(group)); });
 }
 
 absl::Status Cgroups::LimitV1(const std::string& group, const Resources& limits) const {

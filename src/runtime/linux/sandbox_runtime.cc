@@ -314,14 +314,8 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
     SKIFF_RETURN_IF_ERROR(RemoveSandbox(pod.uid, /*with_logs=*/false));  // What a dead one left.
   }
   SKIFF_RETURN_IF_ERROR(MakeDirs(dir));
-  SKIFF_RETURN_IF_ERROR(MakeDirs(pod.log_dir));
   SKIFF_RETURN_IF_ERROR(WriteRecord(dir + "/pod", FormatPod(pod)));
-  Resources limits = pod.resources;
-  limits.pids = pid_limits_.ForPod(limits.pids);
-  SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod.uid), limits, /*whole=*/false));
-  if (pid_limits_.all_pods > 0) {
-    SKIFF_RETURN_IF_ERROR(cgroups_.LimitPids("skiff/" + options_.instance, pid_limits_.all_pods));
-  }
+  SKIFF_RETURN_IF_ERROR(cgroups_.MakeBare(Group(pod.uid)));
   SKIFF_RETURN_IF_ERROR(cgroups_.MakeBare(Group(pod.uid, "head")));
   const absl::StatusOr<int64_t> head_pid = Spawn(pod, dir);
   if (!head_pid.ok()) {
@@ -333,7 +327,17 @@ absl::StatusOr<PodState> SandboxRuntime::StartPod(const PodSpec& pod) {
   return PodState{pod.uid, *head_pid, /*alive=*/true, started_at, {}};
 }
 
-// Returns the PID of the new shim.
+// Creates what only the containers need: the pod's log directory, v1 cgroups and limits.
+absl::Status SandboxRuntime::PrepareForContainers(const PodSpec& pod) const {
+  SKIFF_RETURN_IF_ERROR(MakeDirs(pod.log_dir));
+  Resources limits = pod.resources;
+  limits.pids = pid_limits_.ForPod(limits.pids);
+  SKIFF_RETURN_IF_ERROR(cgroups_.Make(Group(pod.uid), limits, /*whole=*/false));
+  if (pid_limits_.all_pods <= 0) return absl::OkStatus();
+  return cgroups_.LimitPids("skiff/" + options_.instance, pid_limits_.all_pods);
+}
+
+// Returns the PID of the new shim, and calls PrepareForContainers while that starts.
 absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::string& dir) {
   unsigned long flags = pod.no_network ? CLONE_NEWNET : 0;
   if (UsesImages()) {
@@ -376,9 +380,11 @@ absl::StatusOr<int64_t> SandboxRuntime::Spawn(const PodSpec& pod, const std::str
                              RunHead(head_, words, writer, user != nullptr ? user->fd.get() : -1));
     }
     writer.Reset();
+    const absl::Status prepared = PrepareForContainers(pod);
     char text[512];
     const ssize_t n = TEMP_FAILURE_RETRY(read(reader.get(), text, sizeof text));
     said.assign(text, n > 0 ? static_cast<size_t>(n) : 0);
+    SKIFF_RETURN_IF_ERROR(prepared);
     const int64_t pid = code == 0 ? LivingHead(dir) : 0;
     if (pid != 0) return pid;
     // A launcher that could not create the namespaces has exited without a shim or an answer.
@@ -509,6 +515,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
       absl::StrCat(launch.image_id, "\n", container.image, "\n", FormatUser(launch.user), "\n",
                    launch.stop_signal, "\n", launch.repository_digest)));
   SKIFF_RETURN_IF_ERROR(WriteScripts(place.dir, launch));
+  if (container.before_start) SKIFF_RETURN_IF_ERROR(container.before_start());
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,
       OrderHead(

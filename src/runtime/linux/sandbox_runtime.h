@@ -138,6 +138,7 @@ class SandboxRuntime final : public Runtime {
                      const absl::Status& why);
   bool IsRunning(const std::string& pod_uid, const std::string& container) const;
   void ForgetAttempts(const PodSpec& pod, const std::string& name, int before);
+  absl::Status PrepareForContainers(const PodSpec& pod) const;
   absl::StatusOr<int64_t> Spawn(const PodSpec& pod, const std::string& dir);
   absl::StatusOr<UniqueFd> FindInside(const std::string& pod_uid, const ContainerState& container);
   absl::StatusOr<std::string> EnterScript(const std::string& pod_uid, const std::string& leaf,

@@ -6,7 +6,7 @@
  * socket is closed or has been idle for a while, and its shims become children of init.
  *
  * All requests to one launcher ask for the same kinds of namespaces. It creates the next pod's
- * while it waits, and leaves them as soon as it has forked that pod's shim. If it cannot, it exits,
+ * while it waits, and leaves them before it forks another shim. If it cannot, it exits,
  * and the descriptors of the queued requests close without an answer. */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -25,7 +25,7 @@
 #include "head.h"
 #include "pod_users.h"
 
-enum { kSocket = 1, kIdleMillis = 2000, kRequestMax = 4096 };
+enum { kSocket = 1, kIdleMillis = 2000, kPauseMillis = 4, kRequestMax = 4096 };
 enum { kDirWord = 2, kFlagsWord = 3, kHostnameWord = 4, kGroupWord = 5, kIdsWord = 6, kWords = 7 };
 
 static unsigned long flags;
@@ -106,6 +106,10 @@ int run_launcher(void) {
     request[size] = '\0';
     if (count == 1) launch(request, (size_t)size, given[0]);
     while (count > 0) close(given[--count]);
-    if (prepared && flags != 0) prepare_namespaces();
+    if (!prepared || flags == 0) continue;
+    /* The new shim usually runs on this processor, and its pod's link needs the lock that a new
+     * network namespace takes. So the next namespaces wait, unless a request needs them. */
+    poll(&requests, 1, kPauseMillis);
+    prepare_namespaces();
   }
 }
