@@ -296,7 +296,7 @@ class Allow(Case):
         name = "private.own.example"
         self.assertEqual(get(self.http(pod, lookup(pod, name)), name), name.encode())
 
-    def test_refusals_and_connections_are_bounded(self):
+    def test_refusals_are_bounded(self):
         pod, other = self.pod(skiff.Allow("a.example")), self.pod(skiff.Allow("a.example"))
         for port in range(1000, 1150):
             self.assertEqual(ask(pod, OTHER, port), "refused")
@@ -304,13 +304,28 @@ class Allow(Case):
         self.assertEqual((len(listed), listed.unlisted), (100, 50))
         self.assertEqual({each.count for each in listed}, {1})
         self.assertEqual(CLIENT.job(other.job).refusals(), [])
+
+    def test_urgent_data_does_not_stall_a_relayed_connection(self):
+        pod = self.pod(skiff.Allow("a.example"))
+        connection = self.connect(pod, lookup(pod, "a.example"), 80)
+        connection.sendall(b"GET /socket HTTP/1.1\r\nHost: a.example\r\nConnection: Upgrade\r\n"
+                           b"Upgrade: websocket\r\n\r\n")
+        with connection.makefile("rb") as answer:
+            self.assertIn(b" 101 ", answer.readline() + answer.readline())
+            connection.send(b"!", socket.MSG_OOB)
+            connection.sendall(b"ping")
+            self.assertEqual(answer.read(4), b"ping")
+
+    def test_connections_are_bounded_for_each_pod(self):
+        pod, other = self.pod(skiff.Allow("a.example")), self.pod(skiff.Allow("a.example"))
         address = lookup(pod, "a.example")
         for _ in range(256):
             self.connect(pod, address, 80)
         with self.assertRaises(ConnectionResetError):
             self.connect(pod, address, 80).recv(1)
-        self.assertEqual(get(self.http(other, lookup(other, "a.example")), "a.example"),
-                         b"a.example")
+        self.assertIn("limit", {each.kind for each in CLIENT.job(pod.job).refusals()})
+        address = lookup(other, "a.example")
+        self.assertEqual(get(self.http(other, address), "a.example"), b"a.example")
 
     def test_root_in_the_pod_cannot_lift_the_rules(self):
         pod, other = self.pod(skiff.Allow()), self.pod(True)
@@ -332,8 +347,8 @@ class Allow(Case):
                        "spec": {"podSelector": {"matchLabels": {"app": pod.marker}},
                                 "policyTypes": ["Egress"]}})
         self.addCleanup(CLIENT.delete, "networkpolicy", "closed")
-        eventually(lambda: pod.ask(OTHER, ECHO, timeout=0.3), "timeout")
-        self.assertEqual(pod.ask(address, 80, timeout=0.3), "timeout")
+        eventually(lambda: (pod.ask(OTHER, ECHO, timeout=0.3), pod.ask(address, 80, timeout=0.3)),
+                   ("timeout", "timeout"))
 
 
 class Changes(Case):

@@ -79,5 +79,11 @@ TEST_CASE("a missing or circular include is an error") {
   CHECK(absl::StrContains(project.Collect("-r r.txt").status().message(), "includes itself"));
 }
 
+TEST_CASE("an include that is not a regular file is an error") {
+  const absl::Status device = PipProject().Collect("-r /dev/null").status();
+  CHECK(absl::IsInvalidArgument(device));
+  CHECK(absl::StrContains(device.message(), "not a regular file"));
+}
+
 }  // namespace
 }  // namespace skiff::sdk

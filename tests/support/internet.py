@@ -159,6 +159,10 @@ def isolate():
     """Enters namespaces that suit Internet, with a /run that ends with the process."""
     support.isolate(mounts=True)
     subprocess.run(["mount", "-t", "tmpfs", "run", "/run"], check=True)
+    resolv_conf = pathlib.Path("/etc/resolv.conf").resolve()
+    if resolv_conf.is_relative_to("/run"):  # As with systemd-resolved.
+        resolv_conf.parent.mkdir(parents=True, exist_ok=True)
+        resolv_conf.touch()
     _isolated.set()
 
 

@@ -6,12 +6,19 @@
 
 #include "absl/strings/str_split.h"
 #include "base/status.h"
+#include "k8s.io/api/discovery/v1/generated.pb.h"
 #include "network/kernel/rtnetlink.h"
 
 namespace skiff::network::egress {
 namespace {
 
 constexpr absl::Duration kAddressListRetry = absl::Seconds(1);
+
+bool IsSliceOfApiServers(const metav1::ObjectMeta& slice) {
+  const auto service = slice.labels().find("kubernetes.io/service-name");
+  return slice.namespace_() == "default" && service != slice.labels().end() &&
+         service->second == "kubernetes";
+}
 
 std::set<Ip> PublicAddressesOf(const api::ObjectPtr& object) {
   std::set<Ip> out;
@@ -24,6 +31,13 @@ std::set<Ip> PublicAddressesOf(const api::ObjectPtr& object) {
     const auto& service = object->As<corev1::Service>();
     for (const std::string& address : service.spec().external_ips()) add(address);
     for (const auto& ingress : service.status().load_balancer().ingress()) add(ingress.ip());
+    return out;
+  }
+  if (&object->resource() == &api::ResourceOf<discoveryv1::EndpointSlice>()) {
+    if (!IsSliceOfApiServers(object->meta())) return out;
+    for (const auto& endpoint : object->As<discoveryv1::EndpointSlice>().endpoints()) {
+      for (const std::string& address : endpoint.addresses()) add(address);
+    }
     return out;
   }
   for (const auto& each : object->As<corev1::Node>().status().addresses()) add(each.address());
@@ -54,7 +68,8 @@ AddressInformer::AddressInformer(const NodeNamespace& node, client::Client* clie
     : loop_(loop),
       changed_(std::move(changed)),
       nodes_(client, loop, api::ResourceOf<corev1::Node>()),
-      services_(client, loop, api::ResourceOf<corev1::Service>()) {
+      services_(client, loop, api::ResourceOf<corev1::Service>()),
+      slices_(client, loop, api::ResourceOf<discoveryv1::EndpointSlice>()) {
   for (const NodeLayout& layout : node.layouts()) {
     addresses_.cluster_ranges.push_back(layout.services);
     addresses_.cluster_ranges.push_back(layout.cluster_pods.length == 0 ? layout.pods
@@ -70,7 +85,7 @@ absl::Status AddressInformer::Start() {
   machine_ = std::make_unique<NetlinkMonitor>(
       loop_, std::move(socket), [](const NetlinkReply&) { return true; },
       [this] { ScheduleUpdate(absl::ZeroDuration()); });
-  for (client::Informer* informer : {&nodes_, &services_}) {
+  for (client::Informer* informer : {&nodes_, &services_, &slices_}) {
     informer->AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
       if (!synced_ || PublicAddressesOf(before) != PublicAddressesOf(now)) {
         ScheduleUpdate(absl::ZeroDuration());
@@ -90,10 +105,10 @@ void AddressInformer::ScheduleUpdate(absl::Duration delay) {
 }
 
 void AddressInformer::Update() {
-  if (!nodes_.synced() || !services_.synced()) return;
+  if (!nodes_.synced() || !services_.synced() || !slices_.synced()) return;
   absl::StatusOr<std::set<Ip>> found = PublicAddressesOfMachine();
   if (!found.ok()) return ScheduleUpdate(kAddressListRetry);
-  for (const client::Informer* informer : {&nodes_, &services_}) {
+  for (const client::Informer* informer : {&nodes_, &services_, &slices_}) {
     for (const auto& [key, object] : informer->objects()) found->merge(PublicAddressesOf(object));
   }
   if (std::exchange(synced_, true) && *found == addresses_.cluster_addresses) return;

@@ -1,5 +1,5 @@
 // Follows the addresses that belong to the cluster although they look public: those of this
-// machine, of Nodes, and the external ones of Services.
+// machine, of Nodes, of API servers, and the external ones of Services.
 //
 // Threads: the loop's.
 #pragma once
@@ -40,6 +40,8 @@ class AddressInformer {
   const std::function<void()> changed_;
   client::Informer nodes_;
   client::Informer services_;
+  // All of them, because a worker without its server has only the watch of the Service proxy.
+  client::Informer slices_;
   std::unique_ptr<NetlinkMonitor> machine_;
   PublicAddresses addresses_;
   bool synced_ = false;

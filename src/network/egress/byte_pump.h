@@ -13,20 +13,21 @@
 
 namespace skiff::network::egress {
 
-// A pump has a pipe only while bytes wait in it, so that an idle connection holds none.
+// A pump has a pipe only while bytes wait in it, so that an idle connection holds none. There are
+// few, because no pod is charged for their memory.
 class PipePool {
  public:
   struct Pipe {
     UniqueFd out;
     UniqueFd in;
   };
-  // Returns nothing if the process has no descriptors left.
+  // Returns nothing if all are in use, or the process has no descriptors left.
   std::optional<Pipe> Take();
-  // The pipe is empty.
-  void Return(Pipe pipe);
+  void Return(Pipe pipe, bool is_empty);
 
  private:
   std::vector<Pipe> spare_;
+  size_t taken_ = 0;
 };
 
 class BytePump {
@@ -43,8 +44,11 @@ class BytePump {
   using Inspector = std::function<bool(absl::string_view input, std::string* out)>;
 
   explicit BytePump(PipePool* pipes) : pipes_(pipes) {}
+  BytePump(const BytePump&) = delete;
+  BytePump& operator=(const BytePump&) = delete;
+  ~BytePump();
 
-  // While this is set, bytes pass through it; otherwise they pass by splice(2).
+  // While this is set, bytes pass through it; otherwise they pass by splice(2) if a pipe is free.
   void set_inspecting(bool inspecting) { inspecting_ = inspecting; }
   // A paused pump still sends what it has.
   void set_paused(bool paused) { paused_ = paused; }

@@ -95,7 +95,9 @@ absl::Status DataPath::CloseUnfiltered(const std::vector<FilteredPodPtr>& pods) 
 absl::Status DataPath::ResetTable(EgressTable* table, const std::vector<FilteredPodPtr>& pods) {
   if (table->Reset(public_addresses(), pods).ok()) return absl::OkStatus();
   SKIFF_RETURN_IF_ERROR(table->Reset(public_addresses(), WithoutRules(pods)));
-  for (const FilteredPodPtr& pod : pods) table->SetPod(*pod).IgnoreError();
+  for (const FilteredPodPtr& pod : pods) {
+    if (!table->SetPod(*pod).ok()) pod->enforced = false;
+  }
   return absl::OkStatus();
 }
 

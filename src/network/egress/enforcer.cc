@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "network/kernel/conntrack.h"
 
 namespace skiff::network::egress {
 namespace {
@@ -123,8 +124,17 @@ void Enforcer::Admit(const std::string& uid, uint32_t number,
     return done(absl::OkStatus());
   }
   const FilteredPodPtr pod = found->second;
-  if (restored_.contains(uid) && pod->number == number) return done(absl::OkStatus());
-  pod->connected = pod->number != 0;
+  // A running pod is reconnected before the kubelet has started, and stays closed meanwhile.
+  if (restored_.contains(uid) && pod->number == number && pod->object == nullptr) {
+    return done(absl::OkStatus());
+  }
+  // Packets of the connections of the address's previous pod would pass as replies.
+  for (const NodeLayout& layout : context_.node->layouts()) {
+    const absl::Status deleted =
+        DeleteFlowsOfAddress(context_.netfilter, layout.pods.base + number);
+    if (!deleted.ok()) return done(Annotate(deleted, "cannot enforce egress rules"));
+  }
+  pod->connected = false;
   SetNumber(pod, number);
   const absl::Status late = absl::UnavailableError(
       "cannot enforce egress rules before the cluster's addresses are known");

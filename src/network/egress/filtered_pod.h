@@ -3,6 +3,7 @@
 // Threads: the loop's.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -15,11 +16,15 @@
 #include "api/egress.h"
 #include "api/object.h"
 #include "base/executor.h"
+#include "network/dns/sockets.h"
 #include "network/egress/ports.h"
 #include "network/egress/public_addresses.h"
 #include "network/egress/refusal_log.h"
 
 namespace skiff::network::egress {
+
+// The pods of a node share one forwarder, of which none may take more than a part.
+inline size_t MostLookupsOfPod() { return std::max<size_t>(dns::MostSockets() / 4, 2); }
 
 struct FilteredPod {
   std::string uid;

@@ -13,7 +13,6 @@
 namespace skiff::network::egress {
 namespace {
 
-constexpr size_t kMostLookupsPerPod = 64;
 constexpr size_t kMostNameConnectionsPerPod = 8;
 constexpr absl::Duration kNameConnectionLifetime = absl::Seconds(10);
 constexpr int kDatagramsPerTurn = 64;
@@ -137,7 +136,7 @@ void NameServer::Answer(const FilteredPodPtr& pod, absl::string_view packet,
   if (!any_name && question.type != dns::kTypeA && question.type != dns::kTypeAaaa) {
     return answer({});
   }
-  if (pod->lookups >= kMostLookupsPerPod) return answer({dns::Rcode::kServFail});
+  if (pod->lookups >= MostLookupsOfPod()) return answer({dns::Rcode::kServFail});
   ++pod->lookups;
   forwarder_->Resolve(question, [this, pod, name, answer](dns::Response response) {
     --pod->lookups;

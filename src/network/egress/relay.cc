@@ -13,11 +13,11 @@ namespace {
 
 constexpr size_t kMostRelayedPerPod = 256;
 
-// A connection has two sockets, and at times two pipes. Half of the descriptors stay for others.
+// A connection has two sockets. Half of the descriptors stay for others.
 size_t MostRelayedConnections() {
   rlimit files{};
   getrlimit(RLIMIT_NOFILE, &files);
-  return std::clamp<size_t>(files.rlim_cur / 12, 16, 8192);
+  return std::clamp<size_t>(files.rlim_cur / 4, 16, 8192);
 }
 
 // Returns where the client has connected before DNAT.

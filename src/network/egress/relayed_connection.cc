@@ -19,6 +19,7 @@ namespace {
 // Browsers open connections some seconds before they use them.
 constexpr absl::Duration kSiteTimeout = absl::Seconds(15);
 constexpr absl::Duration kDialTimeout = absl::Seconds(10);
+constexpr absl::Duration kLookupRetry = absl::Milliseconds(20);
 constexpr absl::Duration kHalfClosedTimeout = absl::Minutes(5);
 constexpr size_t kMostCandidates = 4;  // In each family.
 constexpr int kForbidden = 403;
@@ -149,18 +150,31 @@ void RelayedConnection::DialNext() {
     server_ = *std::move(watched);
     server_->Watch(/*readable=*/false, /*writable=*/true);
     candidates_.pop_front();
-    return SetTimer(kDialTimeout, [this] { DialNext(); });
+    // After a timeout the whole family may be unreachable, so the other one goes next.
+    return SetTimer(kDialTimeout, [this] { lookups_ < 2 ? ResolveNextFamily() : DialNext(); });
   }
   target_.reset();
   if (lookups_ == 2) return EndWith(kBadGateway, "the node cannot connect to this site");
+  ResolveNextFamily();
+}
+
+void RelayedConnection::ResolveNextFamily() {
+  server_.reset();
+  target_.reset();
+  if (pod_->lookups >= MostLookupsOfPod()) {
+    return SetTimer(kLookupRetry, [this] { ResolveNextFamily(); });
+  }
   const bool ipv6 = destination_.address.is_v6() == (lookups_++ == 0);
+  ++pod_->lookups;
   context_.forwarder->Resolve({dns::WireName(site_), ipv6 ? dns::kTypeAaaa : dns::kTypeA},
-                              [this, alive = alive_](const dns::Response& response) {
+                              [this, alive = alive_, pod = pod_](const dns::Response& response) {
+                                --pod->lookups;
                                 if (*alive) OnResolved(response);
                               });
 }
 
 void RelayedConnection::OnResolved(const dns::Response& response) {
+  const std::deque<Ip> of_other_family = std::exchange(candidates_, {});
   for (const dns::Rr& record : response.answer) {
     const std::string bytes = dns::AddressBytesOf(record);
     if (bytes.empty()) continue;
@@ -174,6 +188,7 @@ void RelayedConnection::OnResolved(const dns::Response& response) {
       candidates_.push_back(address);
     }
   }
+  candidates_.insert(candidates_.end(), of_other_family.begin(), of_other_family.end());
   DialNext();
 }
 

@@ -47,6 +47,7 @@ class RelayedConnection {
   void RefuseUnknownProtocol();
   void EndWith(int http_status, absl::string_view reason);
   void DialNext();
+  void ResolveNextFamily();
   void OnResolved(const dns::Response& response);
   void OnServerReady();
   void Pump();

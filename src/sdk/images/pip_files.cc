@@ -25,6 +25,8 @@ namespace {
 
 constexpr absl::string_view kUtf8Mark = "\xef\xbb\xbf";
 
+constexpr uintmax_t kLargestRequirementsBytes = 16 << 20;
+
 enum class PipOption { kInclude, kFindLinks, kIndex };
 struct PipOptionName {
   absl::string_view name;
@@ -149,6 +151,14 @@ class PipFileCollector {
     constexpr size_t kMostFiles = 10000;
     if (depth_ == kDeepestInclude || files_.size() > kMostFiles) {
       return absl::InvalidArgumentError(path.string() + " includes itself");
+    }
+    // A device or a FIFO may never end. ReadFileContents reports a missing file.
+    std::error_code error;
+    if (std::filesystem::exists(path, error) &&
+        (!std::filesystem::is_regular_file(path, error) ||
+         std::filesystem::file_size(path, error) > kLargestRequirementsBytes)) {
+      return absl::InvalidArgumentError(absl::StrCat("the requirements file ", path.string(),
+                                                     " is not a regular file of at most 16 MiB"));
     }
     SKIFF_ASSIGN_OR_RETURN(const std::string bytes, ReadFileContents(path));
     const std::string name = NewDirectory() + "/" + PlainName(path);
