@@ -309,9 +309,9 @@ class SKIFF_EXPORT Sandbox {
   // A file, a link, or a directory with all that it holds.
   virtual absl::Status Remove(const std::string& path, const FileOptions& options = {}) = 0;
   // Copy a file or a directory tree to exactly the destination path, with permission bits and the
-  // times of files. A file goes into a destination that is a directory or ends with "/". They
-  // return the source paths that were skipped: devices, FIFOs and sockets, and for CopyOut links
-  // that could lead out of the destination.
+  // times of files. CopyIn puts a file into a destination that is a directory or ends with "/".
+  // They return the source paths that were skipped: devices, FIFOs and sockets, and for CopyOut
+  // links that could lead out of the destination.
   virtual absl::StatusOr<std::vector<std::string>> CopyIn(const std::string& local_path,
                                                           const std::string& path,
                                                           const FileOptions& options = {}) = 0;
