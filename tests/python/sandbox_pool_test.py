@@ -128,8 +128,12 @@ class Embedded(PoolCases, unittest.TestCase):
         with pool.acquire(0) as box:
             self.assertEqual(box.name, waiting)
             # The signals with which the shim claims and abandons a sandbox do nothing afterwards.
-            with self.assertRaisesRegex(skiff.SandboxEndedError, "lifetime of 2 seconds"):
+            with self.assertRaises((skiff.SandboxEndedError, skiff.UnavailableError)):
                 box.exec("while :; do kill -USR1 1; kill -USR2 1; sleep 0.1; done", timeout=SOON)
+            # The node may report the cause later than a call waits for it.
+            eventually(lambda: CLUSTER.get("pods", box.name)["status"]["phase"], "Failed")
+            with self.assertRaisesRegex(skiff.SandboxEndedError, "lifetime of 2 seconds"):
+                box.exec("true")
 
     def test_idle_and_dead_sandboxes_are_replaced_without_a_call(self):
         with self.full_pool(size=1, max_idle=1):
