@@ -1,8 +1,10 @@
 #include "base/uv_executor.h"
 
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 
 #include "base/exit_pause.h"
 #include "base/fork_safety.h"
@@ -25,6 +27,20 @@ std::thread SpawnWithoutSignals(const std::string& name, Executor::Task body) {
     return absl::OkStatus();
   });
   return out;
+}
+
+// Like uv_async_send. Before libuv 1.45, that marks the handle busy while it signals the loop, and
+// a loop that preempts the sender then spins and yields, often for the sender's whole time slice.
+void Wake(uv_async_t* handle) {
+  constexpr unsigned kFirstVersionWithoutSpin = 0x012d00;
+  constexpr int kSent = 2;
+  if (uv_version() >= kFirstVersionWithoutSpin) {
+    uv_async_send(handle);
+    return;
+  }
+  int idle = 0;
+  if (!std::atomic_ref(handle->pending).compare_exchange_strong(idle, kSent)) return;
+  SKIFF_CHECK(eventfd_write(handle->loop->async_io_watcher.fd, 1) == 0);
 }
 
 }  // namespace
@@ -81,7 +97,7 @@ void UvExecutor::Stop() {
     MutexLock lock(&mutex_);
     stopped_ = true;
     tasks_.push_back(std::move(close_handles));
-    if (!std::exchange(awake_, true)) uv_async_send(&wake_);
+    if (!std::exchange(awake_, true)) Wake(&wake_);
   }
   thread_.join();
   in_turn_.clear();
@@ -100,7 +116,7 @@ void UvExecutor::Post(Task task) {
   if (stopped_) return;
   tasks_.push_back(std::move(task));
   if (std::exchange(awake_, true)) return;
-  InLoop() ? DrainNext() : static_cast<void>(uv_async_send(&wake_));
+  InLoop() ? DrainNext() : Wake(&wake_);
 }
 
 void UvExecutor::PostInTurn(Task task) {
@@ -156,7 +172,7 @@ Executor::TimerId UvExecutor::AddTimer(absl::Duration delay, bool by_wall_clock,
   if (starts_checks) wall_clock_origin_ = clock_.Now() - clock_.Monotonic();
   if (by_wall_clock) wall_clock_timers_.insert(id);
   // Only a timer that has become the earliest changes when the loop must wake.
-  if (it == timers_.begin() || starts_checks) uv_async_send(&wake_);
+  if (it == timers_.begin() || starts_checks) Wake(&wake_);
   return id;
 }
 
