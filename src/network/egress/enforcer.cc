@@ -64,7 +64,8 @@ void Enforcer::OnPod(const api::ObjectPtr& pod) {
   if (entry == nullptr) entry = std::make_shared<FilteredPod>();
   const FilteredPodPtr state = entry;
   state->uid = uid;
-  if (std::exchange(state->object, pod) == nullptr) {
+  const bool is_new = std::exchange(state->object, pod) == nullptr;
+  if (is_new) {
     const api::EgressReport earlier = api::EgressReport::Of(pod->meta());
     state->refusals.Merge(earlier);
     state->reporting.answered = earlier.request;
@@ -75,7 +76,7 @@ void Enforcer::OnPod(const api::ObjectPtr& pod) {
     state->error.clear();
   }
   // A pod that had no rules so far has passed Admit without a state.
-  if (state->number == 0) {
+  if (is_new && state->number == 0) {
     const std::map<std::string, uint32_t> numbers = links_->Numbers();
     if (const auto leased = numbers.find(uid); leased != numbers.end()) {
       SetNumber(state, leased->second);
@@ -114,8 +115,30 @@ void Enforcer::SetNumber(const FilteredPodPtr& pod, uint32_t number) {
   by_number_[number] = pod;
 }
 
+// Packets of the connections of an address's previous pod would pass as replies. One reading of the
+// table serves `number` and all free addresses, and so the pods of a whole cycle of addresses.
+absl::Status Enforcer::DeleteStaleFlows(uint32_t number) {
+  std::set<uint32_t> leased;
+  for (const auto& [uid, each] : links_->Numbers()) leased.insert(each);
+  for (const NodeLayout& layout : context_.node->layouts()) {
+    const absl::uint128 base = layout.pods.base.value();
+    const auto is_stale = [&](const Ip& address) {
+      if (address.value() < base + kFirstPodNumber ||
+          address.value() >= layout.returning_address().value()) {
+        return false;
+      }
+      const auto each = static_cast<uint32_t>(address.value() - base);
+      return each == number || !leased.contains(each);
+    };
+    SKIFF_RETURN_IF_ERROR(DeleteFlowsOfAddresses(context_.netfilter, layout.family(), is_stale));
+  }
+  used_numbers_ = std::move(leased);
+  return absl::OkStatus();
+}
+
 void Enforcer::Admit(const std::string& uid, uint32_t number,
                      std::function<void(absl::Status)> done) {
+  const bool was_used = !used_numbers_.has_value() || !used_numbers_->insert(number).second;
   const auto found = pods_.find(uid);
   if (found == pods_.end()) {
     if (const auto last = by_number_.find(number); last != by_number_.end()) {
@@ -128,11 +151,9 @@ void Enforcer::Admit(const std::string& uid, uint32_t number,
   if (restored_.contains(uid) && pod->number == number && pod->object == nullptr) {
     return done(absl::OkStatus());
   }
-  // Packets of the connections of the address's previous pod would pass as replies.
-  for (const NodeLayout& layout : context_.node->layouts()) {
-    const absl::Status deleted =
-        DeleteFlowsOfAddress(context_.netfilter, layout.pods.base + number);
-    if (!deleted.ok()) return done(Annotate(deleted, "cannot enforce egress rules"));
+  if (const absl::Status deleted = was_used ? DeleteStaleFlows(number) : absl::OkStatus();
+      !deleted.ok()) {
+    return done(Annotate(deleted, "cannot enforce egress rules"));
   }
   pod->connected = false;
   SetNumber(pod, number);

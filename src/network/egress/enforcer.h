@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -52,6 +53,7 @@ class Enforcer final : private FilteredPods {
     return path_->AddNamed(pod, name, addresses);
   }
 
+  absl::Status DeleteStaleFlows(uint32_t number);
   void SetNumber(const FilteredPodPtr& pod, uint32_t number);
   absl::Status UpdatePath();
   std::vector<FilteredPodPtr> PodsToFilter() const;
@@ -71,6 +73,8 @@ class Enforcer final : private FilteredPods {
   std::deque<std::pair<absl::Duration, std::string>> gone_;  // By the monotonic time of OnPodGone.
   ReportWriter reports_;
   std::unique_ptr<DataPath> path_;
+  // The numbers whose addresses may have tracked connections; all, before the first deletion.
+  std::optional<std::set<uint32_t>> used_numbers_;
   Executor::TimerId retry_timer_ = 0;
 };
 

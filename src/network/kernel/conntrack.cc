@@ -63,10 +63,15 @@ absl::Status DeleteUdpFlows(NetlinkSocket* socket, IpFamily family,
 }
 
 absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address) {
-  const IpFamily family = address.family();
+  return DeleteFlowsOfAddresses(socket, address.family(),
+                                [&address](const Ip& each) { return each == address; });
+}
+
+absl::Status DeleteFlowsOfAddresses(NetlinkSocket* socket, IpFamily family,
+                                    absl::FunctionRef<bool(const Ip&)> chosen) {
   return DeleteFlows(
       socket, family, [&](const NetlinkAttributes& original, const NetlinkAttributes& answer) {
-        return TupleSource(original, family) == address || TupleSource(answer, family) == address;
+        return chosen(TupleSource(original, family)) || chosen(TupleSource(answer, family));
       });
 }
 

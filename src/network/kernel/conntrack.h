@@ -30,6 +30,11 @@ absl::Status DeleteUdpFlows(NetlinkSocket* socket, IpFamily family,
 // Deletes the entries of every protocol that have `address` at one end.
 absl::Status DeleteFlowsOfAddress(NetlinkSocket* socket, const Ip& address);
 
+// The same for each address of the family that is `chosen`. Every call reads the kernel's whole
+// table, which takes about 10 ms even if it is empty.
+absl::Status DeleteFlowsOfAddresses(NetlinkSocket* socket, IpFamily family,
+                                    absl::FunctionRef<bool(const Ip&)> chosen);
+
 // A connection as the host at one of its ends sees it.
 struct Flow {
   uint8_t protocol = 0;
