@@ -41,6 +41,7 @@ struct FilteredPod {
   std::map<Ip, std::set<std::string>> named;
   RefusalLog refusals;
   size_t lookups = 0;  // In progress.
+  size_t waiting_lookups = 0;
   size_t name_connections = 0;
   size_t relayed_connections = 0;
 

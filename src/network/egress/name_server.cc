@@ -13,6 +13,8 @@
 namespace skiff::network::egress {
 namespace {
 
+constexpr size_t kMostWaitingLookups = 128;
+constexpr absl::Duration kLookupPause = absl::Milliseconds(50);
 constexpr size_t kMostNameConnectionsPerPod = 8;
 constexpr absl::Duration kNameConnectionLifetime = absl::Seconds(10);
 constexpr int kDatagramsPerTurn = 64;
@@ -27,6 +29,11 @@ std::string TextOfName(absl::string_view wire) {
     absl::StrAppend(&text, text.empty() ? "" : ".", label);
   }
   return text.empty() ? "." : text;
+}
+
+bool ResolvesAnyName(const FilteredPod& pod) {
+  return pod.rules.mode == api::EgressRules::Mode::kPublic ||
+         pod.rules.mode == api::EgressRules::Mode::kAll;
 }
 
 }  // namespace
@@ -125,8 +132,7 @@ void NameServer::Answer(const FilteredPodPtr& pod, absl::string_view packet,
   if (query->error != dns::Rcode::kNoError) return answer({query->error});
   const dns::Question& question = query->question;
   const std::string name = TextOfName(question.name);
-  const bool any_name = pod->rules.mode == api::EgressRules::Mode::kPublic ||
-                        pod->rules.mode == api::EgressRules::Mode::kAll;
+  const bool any_name = ResolvesAnyName(*pod);
   if (absl::EndsWith("." + name, cluster_suffix_) ||
       (!any_name && !pod->rules.ListsName(name, std::nullopt))) {
     if (!IsSearchOfAllowedName(*pod, name)) pods_->Refuse(pod, "dns", name);
@@ -136,11 +142,30 @@ void NameServer::Answer(const FilteredPodPtr& pod, absl::string_view packet,
   if (!any_name && question.type != dns::kTypeA && question.type != dns::kTypeAaaa) {
     return answer({});
   }
-  if (pod->lookups >= MostLookupsOfPod()) return answer({dns::Rcode::kServFail});
-  ++pod->lookups;
-  forwarder_->Resolve(question, [this, pod, name, answer](dns::Response response) {
-    --pod->lookups;
-    answer(AdmitAddresses(pod.get(), name, std::move(response)));
+  Forward(pod, question, name, answer);
+}
+
+void NameServer::Forward(const FilteredPodPtr& pod, const dns::Question& question,
+                         const std::string& name, const Respond& respond) {
+  if (pod->lookups < MostLookupsOfPod()) {
+    ++pod->lookups;
+    forwarder_->Resolve(question, [this, pod, name, respond](dns::Response response) {
+      --pod->lookups;
+      respond(AdmitAddresses(pod.get(), name, std::move(response)));
+    });
+    return;
+  }
+  if (pod->waiting_lookups >= kMostWaitingLookups) return respond({dns::Rcode::kServFail});
+  ++pod->waiting_lookups;
+  loop_->PostAfter(kLookupPause, [this, alive = std::weak_ptr(alive_), pod, question, name,
+                                  respond] {
+    --pod->waiting_lookups;
+    if (alive.expired()) return;
+    // New rules may forbid the name.
+    if (pod->number == 0 || !(ResolvesAnyName(*pod) || pod->rules.ListsName(name, std::nullopt))) {
+      return respond({dns::Rcode::kNxDomain});
+    }
+    Forward(pod, question, name, respond);
   });
 }
 

@@ -44,6 +44,10 @@ class NameServer {
   void Answer(const FilteredPodPtr& pod, absl::string_view packet, dns::Transport transport,
               Reply reply);
   bool IsSearchOfAllowedName(const FilteredPod& pod, const std::string& name) const;
+  using Respond = std::function<void(const dns::Response&)>;
+  // Waits while the pod has too many lookups in progress.
+  void Forward(const FilteredPodPtr& pod, const dns::Question& question, const std::string& name,
+               const Respond& respond);
   dns::Response AdmitAddresses(FilteredPod* pod, const std::string& name, dns::Response response);
 
   const std::string cluster_suffix_;  // With a leading dot.
@@ -54,6 +58,7 @@ class NameServer {
   std::vector<std::unique_ptr<Acceptor>> tcp_;
   std::map<uint64_t, Connection> connections_;
   uint64_t next_id_ = 0;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace skiff::network::egress
