@@ -4,6 +4,7 @@
 
 #include <atomic>
 
+#include "api/codec.h"
 #include "base/close_on_fork.h"
 #include "base/fork_safety.h"
 #include "base/poll_for.h"
@@ -385,6 +386,14 @@ class PodSandbox final : public Sandbox {
     });
   }
 
+  // Returns true if it cannot tell.
+  bool Exists(Cluster& cluster, const corev1::Pod& pod) const {
+    const absl::StatusOr<std::string> json = cluster.Get(identity_.ref());
+    if (!json.ok()) return !absl::IsNotFound(json.status());
+    corev1::Pod now;
+    return !api::DecodeJson(*json, &now).ok() || now.metadata().uid() == pod.metadata().uid();
+  }
+
   // What can be checked comes before the processes are killed.
   absl::Status StopRunning(Cluster& cluster, const corev1::Pod& pod) {
     const std::string action = "cannot stop sandbox " + identity_.name;
@@ -399,15 +408,19 @@ class PodSandbox final : public Sandbox {
     const ShimAccess shim = identity_.Shim();
     SKIFF_ASSIGN_OR_RETURN(SessionStream halt, shim.open());
     MarkForFork(halt.fd(), OnFork::kReplace);
-    SKIFF_RETURN_IF_ERROR(identity_.Explain(HaltSandbox(halt)));
+    if (const absl::Status halted = HaltSandbox(halt); !halted.ok()) {
+      // The container may be ending because another client has stopped the sandbox.
+      const bool is_explained = IsSessionBroken(halted) || Exists(cluster, pod);
+      return is_explained ? identity_.Explain(halted) : identity_.Diagnose(halted);
+    }
     absl::StatusOr<UniqueFd> changes = identity_.link->OpenChanges();
     if (!changes.ok()) {
       ReleaseSandbox(halt);
       return identity_.Diagnose(changes.status());
     }
     const absl::Status stored =
-        StoreAndStopSandbox(cluster, pod, SessionStream(*std::move(changes)));
-    if (!stored.ok()) ReleaseSandbox(halt);
+        StoreAndStopSandbox(cluster, pod, SessionStream(*std::move(changes)), halt);
+    !stored.ok() && Exists(cluster, pod) ? ReleaseSandbox(halt) : KeepSandboxHalted(halt);
     return absl::IsUnavailable(stored) ? identity_.Diagnose(stored) : Annotate(stored, action);
   }
 

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/time.h"
+#include "base/poll_for.h"
 #include "base/status.h"
 
 namespace skiff::sdk {
@@ -55,6 +56,14 @@ absl::StatusOr<SandboxUsage> ReadSandboxUsage(SessionStream& stream) {
 absl::Status HaltSandbox(SessionStream& stream) {
   return AskShim(stream, SessionRequest("halt"), "stop").status();
 }
+
+absl::Status CheckSandboxIsHalted(const SessionStream& stream) {
+  pollfd ended{stream.fd(), POLLIN, 0};
+  return PollFor(&ended, 1, 0) == 0 ? absl::OkStatus()
+                                    : SessionBroken("it ended while the files were being stored");
+}
+
+void KeepSandboxHalted(SessionStream& stream) { stream.Send(kFrameOk).IgnoreError(); }
 
 void ReleaseSandbox(SessionStream& stream) {
   if (stream.Send(kFrameDataEnd).ok()) stream.Receive().IgnoreError();

@@ -17,6 +17,11 @@ absl::StatusOr<SandboxUsage> ReadSandboxUsage(SessionStream& stream);
 // Kills every process but the first, and waits until they are gone. While `stream` is open, the
 // lifetime does not run, and commands and file calls are refused.
 absl::Status HaltSandbox(SessionStream& stream);
+// Fails if the halt has ended, because its connection or the container has.
+absl::Status CheckSandboxIsHalted(const SessionStream& stream);
+// Makes the halt last until the container ends. The node may learn of a deletion late, and must
+// accept no writes meanwhile.
+void KeepSandboxHalted(SessionStream& stream);
 // Lets a halted sandbox go on, and waits until it does.
 void ReleaseSandbox(SessionStream& stream);
 

@@ -17,6 +17,7 @@
 #include "client/run_data.h"
 #include "http/client.h"
 #include "sdk/files/uploads.h"
+#include "sdk/sandboxes/sandbox_control.h"
 #include "sdk/sandboxes/stopped_pod.h"
 #include "sdk/waits/cluster_access.h"
 #include "sdk/waits/operation.h"
@@ -277,7 +278,8 @@ absl::Status UndoResume(Cluster& cluster, const corev1::Pod& pod) {
   return ReplaceByStoppedPod(cluster, pod, "");
 }
 
-absl::Status StoreAndStopSandbox(Cluster& cluster, const corev1::Pod& pod, SessionStream changes) {
+absl::Status StoreAndStopSandbox(Cluster& cluster, const corev1::Pod& pod, SessionStream changes,
+                                 const SessionStream& halt) {
   SKIFF_ASSIGN_OR_RETURN(
       const Upload upload,
       cluster.UploadFile(Input::Stream(ReaderOfChanges(&changes)),
@@ -285,6 +287,7 @@ absl::Status StoreAndStopSandbox(Cluster& cluster, const corev1::Pod& pod, Sessi
   const absl::Cleanup release = [&] {
     cluster.DeleteUpload(upload.name, upload.name_space).IgnoreError();
   };
+  SKIFF_RETURN_IF_ERROR(CheckSandboxIsHalted(halt));
   return ReplaceByStoppedPod(cluster, pod, DataInputOf(upload, "").blob);
 }
 

@@ -28,8 +28,10 @@ absl::Status CheckStoppedPodIsAdmitted(Cluster& cluster, const corev1::Pod& pod)
 // meanwhile.
 absl::Status UndoResume(Cluster& cluster, const corev1::Pod& pod);
 
-// Stores the changes that arrive on `changes` (kSandboxChangesWord), and replaces `pod`.
-absl::Status StoreAndStopSandbox(Cluster& cluster, const corev1::Pod& pod, SessionStream changes);
+// Stores the changes that arrive on `changes` (kSandboxChangesWord), and replaces `pod` unless the
+// session `halt` has ended meanwhile.
+absl::Status StoreAndStopSandbox(Cluster& cluster, const corev1::Pod& pod, SessionStream changes,
+                                 const SessionStream& halt);
 
 // As Sandbox::Resume. Returns the running pod.
 absl::StatusOr<corev1::Pod> ResumeSandbox(Cluster& cluster, const ObjectRef& ref,

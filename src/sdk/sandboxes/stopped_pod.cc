@@ -8,6 +8,7 @@
 #include "api/egress.h"
 #include "api/pod_isolation.h"
 #include "base/sandbox_changes.h"
+#include "base/sandbox_marks.h"
 #include "base/sandbox_words.h"
 #include "base/status.h"
 #include "client/run_data.h"
@@ -86,6 +87,8 @@ absl::StatusOr<corev1::Pod> StoppedPodOf(const corev1::Pod& pod, const std::stri
   annotations[kSandboxIdAnnotation] = SandboxIdOf(old);
   annotations[kSandboxImageAnnotation] = InfoOfSandbox(pod).image;
   annotations[client::kRunDataAnnotation] = client::EncodeDataInputs(inputs);
+  // A pod that has failed may be collected, and this one has the only copy of the files.
+  annotations.erase(kStartDeadlineAnnotation);
   annotations.erase(api::kEgressRequestAnnotation);
   annotations.erase(api::kEgressReportAnnotation);
   // Rules that were set later hold from the first packet of the next start.

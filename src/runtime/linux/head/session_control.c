@@ -21,7 +21,7 @@
 #include "session.h"
 
 enum { kInitDescriptors = 32, kHaltPauseMicros = 1000, kHaltTries = 30000 };
-enum { kClaimTries = 10000, kCommandTries = 2000 };
+enum { kClaimTries = 10000, kCommandTries = 2000, kHaltPollMillis = 10 };
 
 /* Returns the text of a small file after a newline. It is valid until the next call. */
 static const char* read_text(int directory, const char* name) {
@@ -179,10 +179,23 @@ static int end_work(int locks) {
   return 0;
 }
 
-/* The halt lasts until the client sends something or goes away. */
-void halt_sandbox(const struct session_place* place) {
+/* Returns the time that was left, which is zero only if the timer was not set. */
+static struct itimerspec pause_timer(int timer) {
   static const struct itimerspec kNever;
+  struct itimerspec before = kNever;
   struct itimerspec left = kNever;
+  struct pollfd expiry = {.fd = timer, .events = POLLIN};
+  timerfd_gettime(timer, &before);
+  int was_set =
+      before.it_value.tv_sec != 0 || before.it_value.tv_nsec != 0 || poll(&expiry, 1, 0) > 0;
+  timerfd_settime(timer, 0, &kNever, &left);
+  if (was_set && left.it_value.tv_sec == 0 && left.it_value.tv_nsec == 0) left.it_value.tv_nsec = 1;
+  return left;
+}
+
+/* The halt lasts until the client sends something or goes away. If it sends kFrameOk, the pod has
+ * been deleted, and the halt lasts as long as the container. */
+void halt_sandbox(const struct session_place* place) {
   if (!has_own_pid_namespace()) {
     _exit(send_failure(EINVAL, "the sandbox shares its PID namespace", 0) != 0);
   }
@@ -195,15 +208,24 @@ void halt_sandbox(const struct session_place* place) {
   if (setns(openat(kInside, "ns/pid", O_RDONLY | O_CLOEXEC), CLONE_NEWPID) != 0) {
     end_session("enter the PID namespace");
   }
-  timerfd_settime(timer, 0, &kNever, &left);
+  const struct itimerspec left = pause_timer(timer);
   int halted = end_work(locks);
   struct pollfd waits[] = {{.fd = kClient, .events = POLLIN},
                            {.fd = place->container, .events = POLLIN}};
+  char type = 0;
   if (halted && send_frame(kFrameOk, "", 0) == 0) TEMP_FAILURE_RETRY(poll(waits, 2, -1));
-  /* Of two halts, only the first has found the timer running. */
-  if (left.it_value.tv_sec != 0 || left.it_value.tv_nsec != 0)
-    timerfd_settime(timer, 0, &left, NULL);
-  close(locks);
   if (!halted) send_failure(EIO, "some processes did not end after SIGKILL", 0);
+  int is_final = waits[0].revents != 0 && read(kClient, &type, 1) == 1 && type == kFrameOk;
+  /* Of two halts, only the first has found the timer running, and restarts it after both. */
+  int has_timer = left.it_value.tv_sec != 0 || left.it_value.tv_nsec != 0;
+  if (!is_final && has_timer && find_worker(locks, kHalts) != 0) {
+    close(locks);
+    close(kClient);
+    while (is_halted(place, -1) && poll(&waits[1], 1, kHaltPollMillis) <= 0) {
+    }
+  }
+  if (has_timer) timerfd_settime(timer, 0, &left, NULL);
+  if (is_final) TEMP_FAILURE_RETRY(poll(&waits[1], 1, -1));
+  close(locks);
   _exit(0);
 }
