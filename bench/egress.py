@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import contextlib
 import os
-import statistics
 import subprocess
 import sys
 import time
 import uuid
 from collections.abc import Iterator
 
+import paired_rounds
 import skiff
 from skiff.network import Network
 from support import image, internet
@@ -91,11 +91,7 @@ def main(case: str, scratch: str, rounds: str, mib: str) -> None:
         cluster = stack.enter_context(skiff.Cluster(f"{scratch}/data"))
         cluster.load_image("image.tar")
         results = list(measure(cluster, int(rounds) + 1, int(mib)))[1:]  # The first warms up.
-    medians = [(statistics.median(ours), statistics.median(theirs)) for ours, theirs in results]
-    for side, name in enumerate(("skiff", "peer")):
-        print(name, "p50_ms", statistics.median(pair[side] for pair in medians))
-        print(name, "max_ms", max(max(pair[side]) for pair in results))
-    print("ratio", statistics.median(theirs / ours for ours, theirs in medians))
+    paired_rounds.report(results)
 
 
 if __name__ == "__main__":

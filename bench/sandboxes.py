@@ -13,7 +13,6 @@ import filecmp
 import json
 import os
 import pathlib
-import statistics
 import subprocess
 import sys
 import tarfile
@@ -21,6 +20,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import paired_rounds
 import skiff
 
 IMAGE = "box:1"
@@ -214,11 +214,7 @@ def main(case: str, scratch: str, rounds: str) -> None:
             results = list(measures[case](cluster, int(rounds) + 1))[1:]  # The first warms up.
     finally:
         remove_cgroups()
-    medians = [(statistics.median(ours), statistics.median(theirs)) for ours, theirs in results]
-    for side, name in enumerate(("skiff", "peer")):
-        print(name, "p50_ms", statistics.median(pair[side] for pair in medians))
-        print(name, "max_ms", max(max(pair[side]) for pair in results))
-    print("ratio", statistics.median(theirs / ours for ours, theirs in medians))
+    paired_rounds.report(results)
 
 
 if __name__ == "__main__":
