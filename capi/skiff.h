@@ -1273,7 +1273,7 @@ SKIFF_API skiff_code skiff_session_start(skiff_session* session, const char* cod
                                          const char* options, skiff_cell** cell,
                                          skiff_error** error);
 
-/* Sends SIGINT to the cell that runs, whoever started it. Blocks until the sandbox responds. */
+/* Sends SIGINT to the running cell, even that of another client. Waits for the response. */
 SKIFF_API skiff_code skiff_session_interrupt(skiff_session* session, skiff_error** error);
 
 /* Kills the interpreter and its descendants, and waits. A later cell starts a new one. */

@@ -58,9 +58,9 @@ std::string CellDecoder::Feed(bool is_stderr, absl::string_view bytes) {
     rest.remove_prefix(plain);
   }
   std::string& kept = is_stderr ? result_.err : result_.out;
-  const size_t room = max_bytes_ - kept.size();
-  kept.append(output, 0, room);
-  result_.truncated |= output.size() > room;
+  const size_t remaining = max_bytes_ - kept.size();
+  kept.append(output, 0, remaining);
+  result_.truncated |= output.size() > remaining;
   return output;
 }
 
