@@ -28,6 +28,8 @@
 
 namespace skiff {
 
+enum class IdleAction { kPause, kStop };
+
 struct SandboxOptions {
   std::string image = {};
   std::string name = {};  // Empty: one is generated.
@@ -58,11 +60,15 @@ struct SandboxOptions {
   int gpus = 0;
   std::string gpu_resource = "nvidia.com/gpu";
   std::optional<Egress> egress = std::nullopt;  // If set, it replaces `network`.
+  // After this long without a call, rounded up to seconds, the sandbox is paused or stopped. The
+  // next call resumes it.
+  absl::Duration idle_timeout = absl::InfiniteDuration();
+  IdleAction idle_action = IdleAction::kPause;
 };
 
 // One entry of Cluster::ListSandboxes.
 struct SandboxInfo {
-  enum class State { kStarting, kRunning, kStopped, kEnded };
+  enum class State { kStarting, kRunning, kStopped, kEnded, kPaused };
   std::string name;
   std::string name_space;
   State state = State::kStarting;
@@ -356,8 +362,9 @@ class SKIFF_EXPORT Sandbox {
   // its name and labels until Terminate. OK if it is stopped already. If the files cannot be
   // stored, it goes on running with them.
   virtual absl::Status Stop() { return absl::UnimplementedError("this sandbox cannot be stopped"); }
-  // Starts a stopped sandbox with its files and a new lifetime, and waits until it runs. OK if it
-  // runs already. kDeadlineExceeded: it is still starting. If it cannot start, it stays stopped.
+  // Thaws a paused sandbox, or starts a stopped one with its files and a new lifetime, and waits
+  // until it runs. OK if it runs already. kDeadlineExceeded: it is still starting. If it cannot
+  // start, it stays stopped.
   virtual absl::Status Resume(absl::Duration /*timeout*/ = absl::Minutes(5)) {
     return absl::UnimplementedError("this sandbox cannot be stopped");
   }
@@ -385,6 +392,11 @@ class SKIFF_EXPORT Sandbox {
   virtual absl::StatusOr<Refusals> ListRefusals() {
     return absl::UnimplementedError("this sandbox has no network rules");
   }
+
+  // Freezes every process, and waits for that. The memory is kept, and the lifetime goes on. Until
+  // Resume, the calls for commands, files and ports are kAborted with the reason "SandboxPaused".
+  // kUnimplemented: the node has no cgroup for the sandbox.
+  virtual absl::Status Pause() { return absl::UnimplementedError("this sandbox cannot be paused"); }
 };
 
 }  // namespace skiff
