@@ -36,19 +36,53 @@ struct ImageStep {
   std::optional<Egress> egress = {};  // Of a step that runs in a pod. Unset: the pod network.
 };
 
+// A Dockerfile and the settings of its build (docs/dockerfiles.md).
+struct Dockerfile {
+  struct Login {
+    std::string username = {};
+    std::string password = {};
+    std::string identity_token = {};
+  };
+
+  std::string context = {};  // A directory or a tar archive on the caller's machine.
+  // Relative to `context`, or absolute. Empty: "Dockerfile", or else "Containerfile".
+  std::string path = {};
+  std::string text = {};                           // If not empty, it replaces the file.
+  std::string target = {};                         // The stage to build. Empty: the last one.
+  std::map<std::string, std::string> args = {};    // Values for ARG.
+  std::map<std::string, std::string> labels = {};  // Added to the image.
+  // The values for RUN --mount=type=secret, by ID. They do not affect the cache.
+  std::map<std::string, std::string> secrets = {};
+  std::vector<std::string> tags = {};  // Names for the image. Empty: one is derived from its ID.
+  bool no_cache = false;               // Builds every step again.
+  bool pull = false;                   // Asks the registries for newer base images.
+  std::map<std::string, Login> logins = {};  // For base images, by the registry's host.
+  // These apply to the pods of RUN.
+  std::string network = {};                       // "none", "host", or empty for the pod network.
+  std::map<std::string, std::string> hosts = {};  // Addresses for /etc/hosts, by name.
+  std::map<std::string, std::string> pod_labels = {};
+  int64_t memory_bytes = 0;  // 0: no limit.
+  int64_t shm_bytes = 0;     // The size of /dev/shm. 0: the default.
+};
+
 // A base image and the steps that change it. Each method returns a longer copy.
 struct ImageDefinition {
-  // Exactly one of these two is set.
+  // Exactly one of `reference`, `rootfs` and `dockerfile` is set.
   std::string reference = {};  // An image in a registry, or one that the cluster has.
   std::string rootfs = {};     // A directory or a tar archive on the caller's machine.
   std::vector<std::string> pull_secrets = {};
   std::vector<ImageStep> steps = {};
+  std::optional<Dockerfile> dockerfile = {};
 
   static ImageDefinition FromRegistry(std::string reference,
                                       std::vector<std::string> pull_secrets = {}) {
     return {.reference = std::move(reference), .pull_secrets = std::move(pull_secrets)};
   }
   static ImageDefinition FromRootfs(std::string path) { return {.rootfs = std::move(path)}; }
+  static ImageDefinition FromDockerfile(Dockerfile dockerfile,
+                                        std::vector<std::string> pull_secrets = {}) {
+    return {.pull_secrets = std::move(pull_secrets), .dockerfile = std::move(dockerfile)};
+  }
 
   // These run in a pod, as root, with the pod network. No shell is implied.
   [[nodiscard]] ImageDefinition Run(std::vector<std::string> command,
