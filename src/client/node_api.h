@@ -17,6 +17,10 @@
 #include "base/process_stream.h"
 #include "client/node_stats.h"
 
+namespace skiff {
+struct ContainerCall;
+}
+
 namespace skiff::client {
 
 struct LogOptions {
@@ -30,6 +34,7 @@ struct LogOptions {
   int64_t offset_bytes = 0;  // Skip that much of what would be sent: resumes a broken stream.
   bool omit_stdout = false;
   bool omit_stderr = false;
+  bool records = false;  // Sends the lines of the CRI log format, with their time and stream.
 };
 
 struct LogSink {
@@ -104,6 +109,16 @@ class NodeApi {
   // has no such path. A node that stops may never answer.
   virtual void ReadReport(const std::string& /*path*/, Executor* reply_on, ReportCallback done) {
     reply_on->Post([done = std::move(done)] { done(absl::NotFoundError("404 page not found")); });
+  }
+
+  // Makes one of the calls of base/container_call.h. The errors are those of OpenProcess.
+  virtual void OpenContainerCall(const std::string& /*pod_namespace*/,
+                                 const std::string& /*pod_name*/, const std::string& /*container*/,
+                                 const ContainerCall& /*call*/, Executor* reply_on,
+                                 ProcessSink /*sink*/, ProcessStarted started) {
+    reply_on->Post([started = std::move(started)]() mutable {
+      std::move(started)(absl::UnimplementedError("this node serves no container calls"));
+    });
   }
 };
 

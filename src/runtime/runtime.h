@@ -11,6 +11,7 @@
 // Events arrive on an arbitrary thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -25,6 +26,10 @@
 #include "absl/time/time.h"
 #include "base/executor.h"
 #include "base/process_stream.h"
+
+namespace skiff {
+struct ContainerCall;
+}
 
 namespace skiff::runtime {
 
@@ -401,6 +406,17 @@ class Runtime {
                         ProcessStarted started) {
     executor->Post([started = std::move(started), name = std::string(name())]() mutable {
       std::move(started)(absl::UnimplementedError("runtime " + name + " forwards no ports"));
+    });
+  }
+
+  // Serves a call of base/container_call.h, with the errors of OpenProcess. May come at any time. A
+  // call that moves files blocks until it is over, or until `*keep_going` is false.
+  virtual void OpenContainerCall(const std::string& /*pod_uid*/, const std::string& /*container*/,
+                                 const ContainerCall& /*call*/,
+                                 const std::atomic<bool>* /*keep_going*/, Executor* executor,
+                                 ProcessSink /*sink*/, ProcessStarted started) {
+    executor->Post([started = std::move(started), name = std::string(name())]() mutable {
+      std::move(started)(absl::UnimplementedError("runtime " + name + " has no containers"));
     });
   }
 
