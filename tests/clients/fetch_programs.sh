@@ -11,8 +11,10 @@ scratch=$(mktemp -d "$bin/.fetch.XXXXXX")
 trap 'rm -rf "$scratch"' EXIT
 
 # Succeeds if the machine has a usable program of its own. The tests need kubectl 1.34.
+# A `docker` may be Podman, and a `docker-compose` version 1, so the pinned ones are preferred.
 is_on_path() {
   found=$(command -v "$1") && [ "$found" != "$bin/$1" ] || return 1
+  case $1 in docker*) [ "$architecture" != "$(uname -m)" ] || return 1 ;; esac
   [ "$1" = kubectl ] || return 0
   minor=$(kubectl version --client -o json | sed -n 's/.*"minor": "\([0-9]*\).*/\1/p')
   [ "${minor:-0}" -ge 34 ]
