@@ -58,6 +58,9 @@ struct Mount {
   std::string image_path = "";
   // mountPropagation: Bidirectional. `source` must be on a shared mount. Only `linux/` supports it.
   bool propagate_to_host = false;
+  // For a tmpfs: further data for mount(2), each option with a leading comma; and MS_NOEXEC.
+  std::string tmpfs_data = "";
+  bool no_exec = false;
 };
 
 // A device node that a container gets and may open.

@@ -143,8 +143,9 @@ void AttachMounts(const std::vector<PlannedMount>& mounts, Script* script) {
     const Mount& mount = mounts[i].mount;
     if (mounts[i].kind == PlannedMount::Kind::kPlain && mount.source.empty()) {
       const std::string size = mount.size_bytes > 0 ? absl::StrCat(",size=", mount.size_bytes) : "";
-      script->Step({"mount", "tmpfs", mount.target, "tmpfs", absl::StrCat(MS_NOSUID | MS_NODEV),
-                    absl::StrCat("mode=1777", size)});
+      const int flags = MS_NOSUID | MS_NODEV | (mount.no_exec ? MS_NOEXEC : 0);
+      script->Step({"mount", "tmpfs", mount.target, "tmpfs", absl::StrCat(flags),
+                    absl::StrCat("mode=1777", size, mount.tmpfs_data)});
     } else {
       const char* const one_way = mount.propagate_from_host ? "1" : "0";
       script->Step({"attach", absl::StrCat(i), mount.target, mount.read_only ? "1" : "0",
