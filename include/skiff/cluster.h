@@ -212,6 +212,10 @@ struct ClusterOptions {
   // A YAML file that names an S3 bucket for Jobs' files (docs/files.md), read at the start. Give
   // every member the same one. Empty: the files are in the data directory.
   std::string blob_config;
+
+  // The path of a Unix socket on which to serve the Docker Engine API (docs/docker.md). Only its
+  // owner can open it. Empty: the API is not served.
+  std::string docker_socket;
 };
 
 // One series of a metric, for Cluster::PublishMetric.

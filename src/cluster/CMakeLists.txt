@@ -1,1 +1,1 @@
-skiff_room(cluster DEPS skiff_harness skiff_operations)
+skiff_room(cluster DEPS skiff_docker_daemon skiff_harness skiff_operations)

@@ -115,6 +115,7 @@ bool LocalCluster::InCallback() const {
 absl::StatusOr<std::unique_ptr<Cluster>> server::OpenWithOverrides(ClusterOptions options,
                                                                    ApiOverrides overrides) {
   // This file is read again while the cluster runs.
+  options.docker_socket = AbsolutePathOf(options.docker_socket);
   options.authentication_config = AbsolutePathOf(options.authentication_config);
   auto opened = std::make_unique<cluster::LocalCluster>(std::move(options), std::move(overrides));
   SKIFF_RETURN_IF_ERROR(GuardHostCall([&] { return opened->Start(); }));

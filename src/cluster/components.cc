@@ -1,8 +1,11 @@
 // The steps of the start that join components of different modules.
 #include "cluster/components.h"
 
+#include <unistd.h>
+
 #include "base/status.h"
 #include "cluster/option_checks.h"
+#include "docker/core/context.h"
 #include "extensions/custom_scheduler.h"
 #include "operations/recovery/stopped_data_dir.h"
 #include "sdk/log_sink.h"
@@ -62,6 +65,23 @@ absl::Status Components::AwaitNodes() {
 
 absl::Status Components::StartManifests() {
   return manifests.StartApplying(absl::Seconds(has_quorum_ ? 30 : 0));
+}
+
+void Components::DescribeForDocker(docker::Context* docker) const {
+  if (context.options.docker_socket.empty()) return;
+  docker->cluster = owner_;
+  docker->objects = objects.get();
+  docker->client = plane.host_client();
+  docker->nodes = nodes.all();
+  docker->loop = loops.front();
+  docker->puller = nodes.local()->puller();
+  docker->image_service = images.service();
+  docker->local_nodes = nodes.local()->names();
+  docker->local_node = docker->local_nodes.front();
+  docker->socket_path = context.options.docker_socket;
+  docker->directory = files.home().path() + "/docker";
+  docker->rootless = geteuid() != 0;
+  docker->log = context.Log("docker");
 }
 
 }  // namespace skiff::cluster

@@ -9,6 +9,7 @@
 
 #include "cluster/component_list.h"
 #include "cluster/host_calls.h"
+#include "docker/daemon/daemon.h"
 #include "extensions/extensions_component.h"
 #include "harness/harness_components.h"
 #include "operations/admin/admin_component.h"
@@ -31,6 +32,7 @@ class Components {
   server::ApiAdditions ApiAdditions() const;
   absl::Status AwaitNodes();
   absl::Status StartManifests();
+  void DescribeForDocker(docker::Context* docker) const;
 
   template <typename Method>
   std::function<std::invoke_result_t<Method, Components*>()> Call(Method method) {
@@ -92,6 +94,8 @@ class Components {
       {.start = [this] { return backups.StartSchedule(base, plane, nodes, blobs.backup_access()); },
        .interrupt = [this] { backups.StopSchedule(); }});
   Component& auto_advance = list.Add<harness::AutoAdvanceComponent>(base, plane, nodes, harness);
+  Component& docker_daemon =
+      list.Add<docker::Daemon>(std::bind_front(&Components::DescribeForDocker, this));
   // A call under way may use any component, so nothing stops before the last one has returned.
   Component& await_calls = list.Add({.stop = [this] { host_calls.gate()->AwaitEmpty(); }});
 };

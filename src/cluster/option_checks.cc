@@ -73,12 +73,22 @@ absl::Status CheckAutoAdvance(const ClusterOptions& options) {
   return absl::InvalidArgumentError("option auto_advance: it needs a virtual clock and one member");
 }
 
+absl::Status CheckDockerSocket(const ClusterOptions& options) {
+  if (options.docker_socket.empty() ||
+      (options.runtime == RuntimeKind::kLinux && options.nodes > 0)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "option docker_socket: it needs the runtime linux and at least one node in this process");
+}
+
 }  // namespace
 
 absl::Status CheckOptions(const ClusterOptions& options) {
   SKIFF_RETURN_IF_ERROR(node::ParseEvictionThresholds(options.eviction_hard).status());
   SKIFF_RETURN_IF_ERROR(CheckAudit(options.audit));
   SKIFF_RETURN_IF_ERROR(CheckAutoAdvance(options));
+  SKIFF_RETURN_IF_ERROR(CheckDockerSocket(options));
   if (!options.datastore.endpoints.empty() &&
       (options.data_dir.empty() || options.clock == ClockKind::kVirtual)) {
     return absl::InvalidArgumentError(

@@ -54,6 +54,8 @@ constexpr Option kBasicOptions[] = {
      "The schedule, retention and destination of [backups](backups.md)"},
     {"blob_config", kOfCluster<&C::blob_config>, kCluster, "--blob-config FILE",
      "An [S3 bucket](files.md#s3) for the files of Jobs, in place of the data directory"},
+    {"docker_socket", kOfCluster<&C::docker_socket>, kCluster, "--docker-socket FILE",
+     "A Unix socket on which to serve the [Docker Engine API](docker.md)"},
 };
 
 constexpr Option kNodeOptions[] = {

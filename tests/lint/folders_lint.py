@@ -8,7 +8,7 @@ import re
 import tree
 
 MODULES = ["node", "loops", "datadir", "sdk", "images", "worker", "server", "extensions",
-           "operations", "harness", "cluster"]
+           "operations", "harness", "docker", "cluster"]
 MOST_FILES = 60
 INCLUDE = re.compile(r'#include "([^"]+)"')
 

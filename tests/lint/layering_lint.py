@@ -28,6 +28,7 @@ BELOW = {
     "datadir": "network runtime api base",
     "sdk": "blobs node apiserver loops runtime client api http base",
     "images": "sdk node apiserver loops runtime client api http base",
+    "docker": "images sdk node apiserver network loops runtime client api http base",
     "worker": "sdk blobs datadir node apiserver network loops runtime client streaming api http "
               "base",
     "extensions": "sdk apiserver controllers scheduler loops client api base",
@@ -36,7 +37,7 @@ BELOW = {
 }
 BELOW["operations"] = "server config " + BELOW["server"]
 BELOW["harness"] = "server extensions " + BELOW["server"]
-BELOW["cluster"] = "harness operations " + BELOW["harness"]
+BELOW["cluster"] = "docker harness operations " + BELOW["harness"]
 BELOW["cli"] = ("cluster harness operations server worker sdk datadir dashboard client api http "
                 "options base")
 BELOW["capi"] = "cluster options harness server sdk api base"

@@ -98,6 +98,7 @@ class Cluster(Members, Backups, Embedded):
     manifest_dir: manifests and image archives that are applied at the start and on change.
     backup_config: a YAML file with the schedule, retention and destination of backups.
     blob_config: a YAML file that names an S3 bucket for the files of Jobs.
+    docker_socket: the path of a Unix socket on which to serve the Docker Engine API.
     authentication_config: an AuthenticationConfiguration file that names OIDC providers.
     ipv6_routed: pods keep their IPv6 source address outside the cluster.
     direct_routing: pod traffic to nodes on the same link that also set it is not encapsulated.

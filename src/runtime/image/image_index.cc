@@ -108,6 +108,31 @@ void ImageIndex::Put(const std::string& name, ImageName entry) {
   if (keys.size() > kMaxCredentialKeys) keys.erase(keys.begin(), keys.end() - kMaxCredentialKeys);
 }
 
+absl::Status ImageIndex::Tag(const std::string& id, const std::string& name) {
+  std::vector<ImageName> sources;
+  for (const auto& [known, entry] : names_) {
+    if (entry.id == id) sources.push_back({.id = id, .credential_keys = entry.credential_keys});
+  }
+  if (sources.empty()) return absl::NotFoundError(absl::StrCat("image ", id, " is not stored"));
+  if (const auto old = names_.find(name); old != names_.end() && old->second.id != id) {
+    Untag(std::string(old->second.id), name);
+  }
+  for (ImageName& source : sources) Put(name, std::move(source));
+  if (name != id) names_.erase(id);
+  return absl::OkStatus();
+}
+
+void ImageIndex::Untag(const std::string& id, const std::string& name) {
+  const auto found = names_.find(name);
+  if (found == names_.end() || found->second.id != id) return;
+  ImageName entry = std::move(names_.extract(found).mapped());
+  entry.alias = false;
+  const auto is_named = [&](const auto& each) {
+    return each.second.id == id && !each.second.alias;
+  };
+  if (std::none_of(names_.begin(), names_.end(), is_named)) Put(id, std::move(entry));
+}
+
 std::set<std::string> ImageIndex::Ids() const {
   std::set<std::string> ids;
   for (const auto& [name, entry] : names_) ids.insert(entry.id);

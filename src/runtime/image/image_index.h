@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 
@@ -42,6 +43,10 @@ class ImageIndex {
 
   // Adds or moves a name. If it already means that image, the wider rights remain.
   void Put(const std::string& name, ImageName entry);
+
+  // As in ImageStore. A new name gives no pod more rights to the image than it had.
+  absl::Status Tag(const std::string& id, const std::string& name);
+  void Untag(const std::string& id, const std::string& name);
 
   std::set<std::string> Ids() const;
   Names& names() { return names_; }

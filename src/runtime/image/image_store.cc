@@ -344,6 +344,20 @@ absl::Status ImageStore::Remove(absl::string_view reference) {
   });
 }
 
+absl::Status ImageStore::Tag(const std::string& id, const std::string& name) {
+  SKIFF_ASSIGN_OR_RETURN(const UniqueFd held, LockStore(dir_));
+  SKIFF_ASSIGN_OR_RETURN(ImageIndex index, ReadIndex());
+  SKIFF_RETURN_IF_ERROR(index.Tag(id, name));
+  return WriteFile(dir_ + "/images", index.Format());
+}
+
+absl::Status ImageStore::Untag(const std::string& id, const std::vector<std::string>& names) {
+  SKIFF_ASSIGN_OR_RETURN(const UniqueFd held, LockStore(dir_));
+  SKIFF_ASSIGN_OR_RETURN(ImageIndex index, ReadIndex());
+  for (const std::string& name : names) index.Untag(id, name);
+  return WriteFile(dir_ + "/images", index.Format());
+}
+
 absl::StatusOr<std::vector<Image>> ImageStore::Prune(bool loaded_too) {
   std::vector<Image> removed;
   SKIFF_RETURN_IF_ERROR(Forget([&](ImageIndex* index, const std::set<std::string>& in_use) {

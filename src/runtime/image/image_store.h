@@ -86,6 +86,12 @@ class ImageStore {
   // last name of an image that a container uses.
   absl::Status Remove(absl::string_view reference);
 
+  // Gives the stored image `id` the name `name`, as ImageReference::Key spells it. An image that
+  // thereby loses its last name stays, under its id. kNotFound.
+  absl::Status Tag(const std::string& id, const std::string& name);
+  // Forgets names of the image `id`, and keeps the image, under its id if it has no other name.
+  absl::Status Untag(const std::string& id, const std::vector<std::string>& names);
+
   // Removes the images that no container uses and that were pulled or have lost their names; with
   // `loaded_too`, all that no container uses. Returns them.
   absl::StatusOr<std::vector<Image>> Prune(bool loaded_too);

@@ -1,0 +1,1 @@
+skiff_room(docker_core DEPS skiff_docker_http skiff_images)

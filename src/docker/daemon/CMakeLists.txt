@@ -1,0 +1,4 @@
+skiff_room(docker_daemon DEPS
+  skiff_docker_images
+  skiff_docker_system
+)

@@ -1,0 +1,1 @@
+skiff_room(docker_images DEPS skiff_docker_core)
