@@ -1,6 +1,7 @@
 #include "node/node.h"
 
 #include <signal.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -8,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "api/containers.h"
+#include "api/on_demand.h"
 #include "api/same.h"
 #include "api/time.h"
 #include "base/list_directory.h"
@@ -19,16 +21,19 @@
 #include "node/containers/run_outputs.h"
 #include "node/csi/csi_volumes.h"
 #include "node/pods/host_network_ports.h"
+#include "node/pods/on_demand.h"
 #include "node/pods/pod_refusal.h"
 #include "node/pods/pod_start_queue.h"
 #include "node/pods/resize.h"
 #include "node/probes/handlers.h"
 #include "node/termination/shim_limits.h"
 #include "node/volumes/host_paths.h"
+#include "node/volumes/kept_files.h"
 #include "node/volumes/local_path_deleter.h"
 #include "node/volumes/storage_references.h"
 #include "node/volumes/storage_volumes.h"
 #include "node/volumes/volumes.h"
+#include "runtime/file_tree.h"
 
 namespace skiff::node {
 namespace {
@@ -238,6 +243,9 @@ void Node::RetainAddresses() {
 
 // Of pods that were removed when a manager was killed.
 void Node::RemoveForgottenVolumes() {
+  for (const std::string& uid : ListDirectory(KeptFilesDir(options_.state_dir, ""))) {
+    if (!pods_.contains(uid)) RemoveKeptFiles(uid);
+  }
   for (const std::string& uid : ListDirectory(VolumesDir(""))) {
     if (pods_.contains(uid)) continue;
     hooks_pool_.Run([dir = VolumesDir(uid), logger = logger_] {
@@ -246,6 +254,15 @@ void Node::RemoveForgottenVolumes() {
       }
     });
   }
+}
+
+// What is left after a failure is deleted at the kubelet's next start.
+void Node::RemoveKeptFiles(const std::string& uid) {
+  hooks_pool_.Run([dir = KeptFilesDir(options_.state_dir, uid), logger = logger_] {
+    if (const absl::Status removed = runtime::RemoveTree(dir); !removed.ok()) {
+      logger.Error("cannot remove the kept files of a deleted pod: %s", removed.message());
+    }
+  });
 }
 
 // A manager may have been killed between a sandbox and its network.
@@ -475,6 +492,10 @@ void Node::CountEnds(Pod& pod) {
     pod.seen_ends[container.name] = container.attempt;
     pod.memory.stops.erase(container.name);
     pod.memory.post_start.erase(container.name);
+    // A run on demand has no back-off.
+    if (pod.object != nullptr && api::RunsOnDemand(pod.object->As<corev1::Pod>(), container.name)) {
+      continue;
+    }
     const auto replaced = pod.memory.resize.ended.find(container.name);
     const auto sick = pod.memory.unhealthy.find(container.name);
     const bool unhealthy =
@@ -562,7 +583,7 @@ void Node::Sync(const std::string& uid) {
         loop_->PostByWallClock(plan.wake_at + absl::Milliseconds(1), [this, uid] { Sync(uid); });
   }
   if (plan.action != PodPlan::Action::kNone) return Act(uid, plan);
-  if (UpdateShimDeadline(context_, uid, *pod)) return;
+  if (SendRequestedSignal(context_, uid, *pod) || UpdateShimDeadline(context_, uid, *pod)) return;
   if (pod->stale_volumes && pod->state && pod->state->alive) volumes_.Refresh(uid);
 }
 
@@ -727,7 +748,9 @@ absl::Status Node::RemoveAllPods() {
       network->Detach(state.uid).IgnoreError();
     }
     // What is over holds nothing of the machine: its records and logs are its object's to keep.
-    result.Update(state.alive ? runtime->RemovePod(state.uid) : runtime->StopPod(state.uid));
+    const bool keeps_log = access(KeptFilesDir(options_.state_dir, state.uid).c_str(), F_OK) == 0;
+    result.Update(state.alive && !keeps_log ? runtime->RemovePod(state.uid)
+                                            : runtime->StopPod(state.uid));
     result.Update(RemoveVolumes(VolumesDir(state.uid)));
   }
   if (csi_ != nullptr) result.Update(DetachPluginMounts(options_.host_paths->state_dir()));

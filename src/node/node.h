@@ -154,6 +154,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   void GiveBackAddress(const std::string& uid);
   void RetainAddresses();
   void RemoveForgottenVolumes();
+  void RemoveKeptFiles(const std::string& uid);
   bool LacksNetwork(const Pod& pod) const;
   void OnStartResult(const std::string& uid, const PodPlan& plan, const absl::Status& status);
   // Containers that were on their way in `before` and have started since.

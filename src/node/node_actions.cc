@@ -9,20 +9,24 @@
 #include "absl/strings/str_cat.h"
 #include "api/container_annotations.h"
 #include "api/egress.h"
+#include "api/on_demand.h"
 #include "base/status.h"
 #include "node/config/pod_rules.h"
 #include "node/containers/image_settings.h"
 #include "node/containers/image_volumes.h"
 #include "node/containers/pod_env.h"
+#include "node/containers/process_limits.h"
 #include "node/containers/run_files.h"
 #include "node/csi/csi_volumes.h"
 #include "node/devices/device_assignment.h"
 #include "node/node.h"
 #include "node/pods/address_claim.h"
+#include "node/pods/on_demand.h"
 #include "node/pods/pending_link.h"
 #include "node/pods/resize.h"
 #include "node/probes/handlers.h"
 #include "node/termination/shim_limits.h"
+#include "node/volumes/kept_files.h"
 #include "node/volumes/pod_disk.h"
 #include "node/volumes/pod_token.h"
 #include "node/volumes/storage_references.h"
@@ -68,6 +72,14 @@ std::unique_ptr<corev1::Container> WithoutSimulatedEnv(const NodeOptions& option
   bare->clear_env_from();
   for (auto& mount : *bare->mutable_volume_mounts()) mount.clear_sub_path_expr();
   return bare;
+}
+
+absl::Status ApplyAnnotations(const NodeOptions& options, const runtime::Runtime& runtime,
+                              const corev1::Pod& pod, const corev1::Container& container,
+                              const PodPlaces& places, runtime::ContainerSpec* spec) {
+  SKIFF_RETURN_IF_ERROR(ApplyImageSettings(options, runtime, pod, container, spec));
+  SKIFF_RETURN_IF_ERROR(ApplyProcessLimits(pod, runtime, spec));
+  return UseKeptFiles(pod, runtime, options.state_dir, places.log_dir, spec);
 }
 
 // Returns the pod as its containers are started: without a resize that has to wait.
@@ -229,18 +241,22 @@ void Node::Release(const std::string& uid) {
 void Node::Remove(const std::string& uid) {
   services_.Forget(uid);
   runtime::Runtime* runtime = Find(uid)->runtime;
+  const auto has_kept_files = std::make_shared<bool>(false);
   RunAction(
       uid,
-      [this, runtime, uid, log_dir = PlacesOf(uid, *Find(uid)).log_dir] {
+      [this, runtime, uid, has_kept_files, log_dir = PlacesOf(uid, *Find(uid)).log_dir] {
         // The sandbox first: what it has mounted cannot be removed.
         absl::Status result = runtime->RemovePod(uid);
         // The runtime removes the logs, unless its record of the pod was lost or never written.
         if (runtime->HasShims()) result.Update(runtime::RemoveTree(log_dir));
         result.Update(RemoveVolumes(VolumesDir(uid)));
+        *has_kept_files = result.ok() && runtime->UsesImages() &&
+                          ReleaseKeptImage(KeptFilesDir(options_.state_dir, uid));
         return result;
       },
-      [this, uid](const absl::Status& status) {
+      [this, uid, has_kept_files](const absl::Status& status) {
         Find(uid)->removed = status.ok();
+        if (*has_kept_files) RemoveKeptFiles(uid);
         if (status.ok()) return;
         logger_.Error("cannot remove pod %s: %s", uid, status.message());
         Pause(uid, kRemoveRetry);
@@ -300,6 +316,8 @@ void Node::StartSandbox(const std::string& uid) {
           runtime::MakeSpreadDirectory(options_.state_dir + "/logs");
         }
         SKIFF_RETURN_IF_ERROR(KeepResizeRecord(places.volumes_dir, resize));
+        SKIFF_RETURN_IF_ERROR(
+            MakeKeptFilesDir(object->As<corev1::Pod>(), *runtime, options_.state_dir));
         MakeEmptyDirsForDrivers(object->As<corev1::Pod>(), places);
         const auto mounting = MountPodDiskAhead(object->As<corev1::Pod>(), places, &spare_disk_);
         SKIFF_ASSIGN_OR_RETURN(const runtime::PodState state, runtime->StartPod(spec));
@@ -421,7 +439,7 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
        linked]() -> absl::Status {
         PendingLink link(network, runtime, uid, linked.get());
         const auto& typed = object->As<corev1::Pod>();
-        const ContainerPtr container = FindSpec(typed, plan.container);
+        const ContainerPtr container = SpecToStart(typed, plan.container);
         if (container == nullptr) return absl::OkStatus();
         SKIFF_RETURN_IF_ERROR(check_image(*container));
         // Whatever comes of it; and before, for a manager may have been killed over it.
@@ -438,7 +456,8 @@ void Node::LaunchContainer(const std::string& uid, const PodPlan& plan,
         if (puller != nullptr) {
           SKIFF_RETURN_IF_ERROR(ResolveImageVolumes(*puller->store(), places.volumes_dir, &*spec));
         }
-        SKIFF_RETURN_IF_ERROR(ApplyImageSettings(*options, *runtime, typed, *container, &*spec));
+        SKIFF_RETURN_IF_ERROR(
+            ApplyAnnotations(*options, *runtime, typed, *container, places, &*spec));
         SKIFF_RETURN_IF_ERROR(
             AssignDevices(options->devices, places.volumes_dir, typed, *container, &*spec));
         SKIFF_RETURN_IF_ERROR(add_plugin_devices(&*spec));
@@ -553,6 +572,10 @@ void Node::OnStartFailure(const std::string& uid, const PodPlan& plan, const abs
       ++pod->memory.crashes[plan.container];
     }
     Say(*pod, "Warning", "Failed", absl::StrCat("Error: ", failure.message), plan.container);
+  }
+  if (api::RunsOnDemand(pod->object->As<corev1::Pod>(), plan.container)) {
+    EndFailedRun(&failure);
+    pod->memory.crashes.erase(plan.container);
   }
   pod->memory.failures[plan.container] = std::move(failure);
 }

@@ -145,6 +145,13 @@ enum class StopCause {
   kUnrecorded = 5,  // There is no exit record, as after a power cut.
 };
 
+// The arguments of setrlimit(2).
+struct ProcessLimit {
+  int resource = 0;
+  uint64_t soft = 0;
+  uint64_t hard = 0;
+};
+
 struct ContainerSpec {
   std::string name;
   int attempt = 0;                   // 0, 1, 2 … with each restart.
@@ -188,6 +195,11 @@ struct ContainerSpec {
   // Runtimes with shims call it just before they create the container's process, and return its
   // error. It may be empty.
   std::function<absl::Status()> before_start;
+  std::vector<ProcessLimit> process_limits;  // Only `linux/` uses them.
+  // These lower the runtime's own limits on the log, if they are above 0.
+  int64_t log_max_bytes = 0;
+  int64_t log_max_files = 0;
+  bool discards_output = false;  // It has no log; attaching still works.
 };
 
 enum class ContainerPhase { kCreated, kRunning, kExited };

@@ -15,11 +15,13 @@
 #include "absl/strings/str_cat.h"
 #include "api/containers.h"
 #include "api/errors.h"
+#include "api/on_demand.h"
 #include "api/time.h"
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "node/logs/log_files.h"
 #include "node/logs/log_losses.h"
+#include "node/volumes/kept_files.h"
 
 namespace skiff::node {
 namespace {
@@ -368,8 +370,13 @@ void ContainerLogs::Stream(
         api::FindContainerStatus(object->As<corev1::Pod>(), options.container);
     const bool waits = state != nullptr && state->phase == runtime::ContainerPhase::kExited &&
                        said != nullptr && said->state().has_waiting();
-    const int attempt =
-        state == nullptr ? -1 : state->attempt - (options.previous && !waits ? 1 : 0);
+    const std::string log_dir = node_.workers.PlacesOf(object->meta().uid(), *pod).log_dir;
+    int attempt = state == nullptr ? -1 : state->attempt - (options.previous && !waits ? 1 : 0);
+    // One log has all runs of such a container, also those in an earlier sandbox.
+    if (api::RunsOnDemand(object->As<corev1::Pod>(), options.container)) {
+      attempt = std::max(attempt, AttemptOfKeptLog(log_dir, options.container));
+      if (options.previous) attempt = -1;
+    }
     if (attempt < 0) {
       if (options.previous) {
         return answer(
@@ -382,19 +389,19 @@ void ContainerLogs::Stream(
           ran ? "ran before this node was started anew: its log went with its sandbox"
               : absl::StrCat("is waiting to start: ", WhyWaiting(said)))));
     }
-    const std::string path =
-        absl::StrCat(node_.workers.PlacesOf(object->meta().uid(), *pod).log_dir, "/",
-                     options.container, "/", attempt, ".log");
+    const std::string path = absl::StrCat(log_dir, "/", options.container, "/", attempt, ".log");
     if (options.follow && !pod->runtime->RunsProcesses()) CreateMissingLog(path);
-    const bool unreported = options.follow && state->phase == runtime::ContainerPhase::kExited &&
+    const auto phase = state == nullptr ? runtime::ContainerPhase::kExited : state->phase;
+    const bool unreported = options.follow && phase == runtime::ContainerPhase::kExited &&
                             AwaitsExitStatus(*pod, options.container, attempt) &&
                             access(path.c_str(), F_OK) == 0;
     const bool ended =
-        options.previous || (state->phase != runtime::ContainerPhase::kRunning && !unreported);
+        options.previous || (phase != runtime::ContainerPhase::kRunning && !unreported);
     auto follower =
         std::make_shared<Follower>(node_.loop, uv_loop_, path, options, reply_on, std::move(sink));
     answer(std::make_unique<FollowerHandle>(node_.loop, follower));
-    const bool has_record = pod->runtime->HasShims() && attempt == state->attempt;
+    const bool has_record =
+        pod->runtime->HasShims() && state != nullptr && attempt == state->attempt;
     follower->Begin(ended, has_record ? DescribeLogLosses(*state, path) : "");
     if (!ended && options.follow) {
       followers_[object->meta().uid()].push_back(

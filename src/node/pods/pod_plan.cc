@@ -9,6 +9,7 @@
 #include "api/time.h"
 #include "base/backoff.h"
 #include "base/sandbox_marks.h"
+#include "node/pods/on_demand.h"
 #include "node/pods/pod_refusal.h"
 #include "node/pods/resize.h"
 #include "node/pods/run_pod.h"
@@ -409,9 +410,13 @@ PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& 
     plan.wake_at = ActiveDeadlineOf(pod);
   }
   plan.wake_at = std::min(plan.wake_at, RunDeadline(pod, state));
+  const auto plan_gated = [&](const corev1::Container& container) {
+    return GateStart(pod, state, memory,
+                     PlanContainer(pod, container, false, state, memory, now, &plan.wake_at));
+  };
   // First, for they may be there to see why the others do not start.
   for (const corev1::EphemeralContainer& added : pod.spec().ephemeral_containers()) {
-    if (auto step = PlanContainer(pod, *SpecOf(added), false, state, memory, now, &plan.wake_at)) {
+    if (auto step = plan_gated(*SpecOf(added))) {
       step->wake_at = plan.wake_at;
       return *step;
     }
@@ -429,7 +434,7 @@ PodPlan PlanPod(const corev1::Pod& pod, const std::optional<runtime::PodState>& 
     if (!begun && !MayGoOn(pod, container, state, memory)) return plan;  // One after the other.
   }
   for (const corev1::Container& container : pod.spec().containers()) {
-    if (auto step = PlanContainer(pod, container, false, state, memory, now, &plan.wake_at)) {
+    if (auto step = plan_gated(container)) {
       step->wake_at = plan.wake_at;
       return *step;
     }

@@ -85,6 +85,7 @@ struct PodMemory {
   std::optional<absl::Time> shim_deadline;  // What this kubelet last told the pod's shim.
   // What the pod asks for and the host cannot provide, a line each. Nothing until it is checked.
   std::optional<std::string> unmet_requests;
+  int64_t signal_serial = 0;  // Of the last api::SignalRequest that was handled.
 };
 
 // The pod asks for other images than it did: what became of the old ones says nothing of these, and

@@ -8,7 +8,9 @@
 #include "api/conditions.h"
 #include "api/containers.h"
 #include "api/host_limitations.h"
+#include "api/on_demand.h"
 #include "api/time.h"
+#include "node/pods/on_demand.h"
 #include "node/pods/pod_addresses.h"
 #include "node/pods/pod_refusal.h"
 #include "node/pods/resize.h"
@@ -85,6 +87,9 @@ void FillWaiting(const corev1::Pod& pod, const corev1::Container& container,
                                                   "\": ErrImagePull: ", last.message)
                                    : last.message);
     return;
+  }
+  if (api::RunsOnDemand(pod, container.name()) && api::RequestedRuns(pod) == 0) {
+    return waiting->set_reason("NotStarted");
   }
   waiting->set_reason(pod.spec().init_containers().empty() ? "ContainerCreating"
                                                            : "PodInitializing");
@@ -460,6 +465,7 @@ corev1::PodStatus MakeStatus(const corev1::Pod& pod, const StatusInputs& inputs)
   }
   SetPhase(pod, inputs, any_begun && all_begun, &out);
   SetConditions(pod, inputs, incomplete, any_begun, unready, &out);
+  ReportProcess(pod, inputs, &out);
   if (inputs.memory->evicted_for_pressure) {
     api::SetCondition("DisruptionTarget", "True", "TerminationByKubelet",
                       inputs.memory->eviction.value_or(""), inputs.now, out.mutable_conditions());

@@ -86,6 +86,10 @@ std::vector<std::filesystem::path> DirectoryEntries(const std::filesystem::path&
 std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
   std::set<std::string> ids;
   for (const auto& node : DirectoryEntries(store_dir.parent_path() / "nodes")) {
+    for (const auto& pod : DirectoryEntries(node / "kept")) {  // node/volumes/kept_files.h
+      const std::string image = ReadFileContents(pod / "image").value_or("");
+      if (IsSha256Digest(image)) ids.insert(image);
+    }
     for (const auto& pod : DirectoryEntries(node / "linux")) {
       for (const auto& container : DirectoryEntries(pod)) {
         if (!PathExists(container / "upper")) continue;

@@ -134,6 +134,13 @@ void AddKernelFilesystems(const PodSpec& pod, const ContainerSpec& container,
   if (container.privileged && place.shim_version >= 2) AddHostDevices(script);
 }
 
+void AddProcessLimits(const ContainerSpec& container, Script* script) {
+  for (const ProcessLimit& limit : container.process_limits) {
+    script->Step({"limit", absl::StrCat(limit.resource), absl::StrCat(limit.soft),
+                  absl::StrCat(limit.hard)});
+  }
+}
+
 void AddUser(const User& user, Script* script) {
   std::vector<std::string> words = {"user", absl::StrCat(user.uid), absl::StrCat(user.gid)};
   for (const int64_t group : user.groups) words.push_back(absl::StrCat(group));
@@ -358,6 +365,7 @@ absl::StatusOr<Launch> LinuxLaunch(const PodSpec& pod, const ContainerSpec& cont
     script.Step({"console"});
   }
   launch.program.Step({"cwd", cwd});
+  AddProcessLimits(container, &launch.program);
   SKIFF_ASSIGN_OR_RETURN(const uint64_t mask, container.privileged
                                                   ? BoundingSet()
                                                   : CapabilityMask(container.add_capabilities,

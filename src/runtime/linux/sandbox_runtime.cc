@@ -125,6 +125,15 @@ std::string KillFileOf(const Launch& launch, const ContainerPlace& place) {
   return place.group.empty() ? "-" : place.group + "/cgroup.kill";
 }
 
+std::string LogLimitsWord(const SandboxOptions& options, const ContainerSpec& container) {
+  if (container.discards_output) return "0 0";
+  const auto lower = [](int64_t node, int64_t own) {
+    return own > 0 && (own < node || node <= 0) ? own : node;
+  };
+  return absl::StrCat(lower(options.log_max_bytes, container.log_max_bytes), " ",
+                      lower(options.log_max_files, container.log_max_files));
+}
+
 // A program would see each only up to there.
 absl::Status CheckTexts(const ContainerSpec& container) {
   std::vector<absl::string_view> texts = {container.working_dir,
@@ -518,16 +527,15 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
   if (container.before_start) SKIFF_RETURN_IF_ERROR(container.before_start());
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,
-      OrderHead(
-          dir,
-          {"start", container.name, absl::StrCat(container.attempt), log,
-           absl::StrCat(launch.namespaces), PidsWord(launch.pids, container.target),
-           KillFileOf(launch, place), place.group,
-           absl::StrCat(container.tty ? "t" : "", container.stdin ? "i" : "",
-                        container.stdin_once ? "o" : ""),
-           absl::StrCat(options_.log_max_bytes, " ", options_.log_max_files),
-           LimitsWord(container, launch.stop_signal), DeadlineWord(container.limits.pod_deadline)},
-          kLongestOrder + LongestInputCopy(container.files)));
+      OrderHead(dir,
+                {"start", container.name, absl::StrCat(container.attempt),
+                 container.discards_output ? "/dev/null" : log, absl::StrCat(launch.namespaces),
+                 PidsWord(launch.pids, container.target), KillFileOf(launch, place), place.group,
+                 absl::StrCat(container.tty ? "t" : "", container.stdin ? "i" : "",
+                              container.stdin_once ? "o" : ""),
+                 LogLimitsWord(options_, container), LimitsWord(container, launch.stop_signal),
+                 DeadlineWord(container.limits.pod_deadline)},
+                kLongestOrder + LongestInputCopy(container.files)));
   if (absl::StartsWith(answer, "busy ")) return absl::ResourceExhaustedError(answer.substr(5));
   if (!absl::StartsWith(answer, "ok ")) {
     return absl::FailedPreconditionError(answer.substr(std::min<size_t>(4, answer.size())));
