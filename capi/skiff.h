@@ -1617,7 +1617,7 @@ SKIFF_API void skiff_options_set_test_api(skiff_options* options, int on);
  * service-cidr-controller, service-ip-address-controller, service-lb-controller,
  * serviceaccount-controller, serviceaccount-token-controller, statefulset-controller,
  * system-objects-controller, volumeattributesclass-protection-controller,
- * flow-schema-status-controller, storage-version-migrator-controller.
+ * flow-schema-status-controller, storage-version-migrator-controller, service-sleep-controller.
  * NULL or "": all run. */
 SKIFF_API void skiff_options_set_controllers_off(skiff_options* options, const char* names);
 

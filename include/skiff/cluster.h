@@ -116,7 +116,7 @@ struct ClusterOptions {
   // service-ip-address-controller, service-lb-controller, serviceaccount-controller,
   // serviceaccount-token-controller, statefulset-controller, system-objects-controller,
   // volumeattributesclass-protection-controller, flow-schema-status-controller,
-  // storage-version-migrator-controller.
+  // storage-version-migrator-controller, service-sleep-controller.
   std::set<std::string> controllers_off;
 
   // The network settings are fixed when the cluster is created. An empty string means the stored
