@@ -46,6 +46,7 @@ absl::StatusOr<Result> GoCluster(const Options& options);
 absl::StatusOr<Result> ExploredRuns(const Options& options);
 absl::StatusOr<Result> JobLatency();
 absl::StatusOr<Result> SandboxStart(const Options& options);
+absl::StatusOr<Result> DockerRun(const Options& options);
 absl::StatusOr<Result> SandboxExec(const Options& options);
 absl::StatusOr<Result> SandboxFiles(const Options& options);
 absl::StatusOr<Result> SandboxCellLatency(const Options& options);

@@ -33,6 +33,7 @@ constexpr Bench kBenches[] = {
     {"go-cluster", "a Go test with a cluster of its own, beside envtest", &GoCluster},
     {"explore", "explored runs a second, for a controller with ten writes", &ExploredRuns},
     {"sandbox-start", "a sandbox until its first command has ended, beside podman", &SandboxStart},
+    {"docker-run", "docker run --rm, beside podman system service", &DockerRun},
     {"sandbox-exec", "a command in a sandbox, beside crun exec", &SandboxExec},
     {"sandbox-files", "256 MiB into a sandbox and out again, beside cp", &SandboxFiles},
     {"sandbox-cell", "the cell 1+1 in a Python session, beside ipykernel", &SandboxCellLatency},

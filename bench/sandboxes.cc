@@ -1,5 +1,6 @@
 // Sandboxes beside podman, crun, cp and ipykernel, the host's memory over many of them, and the
-// start of pods beside bubblewrap. sandboxes.py and pod_start.py do the work.
+// start of pods beside bubblewrap and podman. sandboxes.py, pod_start.py and docker_run.py do the
+// work.
 #include <unistd.h>
 
 #include "absl/strings/str_cat.h"
@@ -45,6 +46,9 @@ absl::StatusOr<Result> SandboxCellLatency(const Options& options) {
 }
 absl::StatusOr<Result> SandboxMemory(const Options& options) {
   return MeasureSandboxes("memory", "", options.sandboxes);
+}
+absl::StatusOr<Result> DockerRun(const Options& options) {
+  return MeasureSandboxes("run", "podman system service", options.rounds, "docker_run.py");
 }
 absl::StatusOr<Result> BwrapJob(const Options& options) {
   return MeasureSandboxes("job", "bwrap --unshare-all", options.rounds, "pod_start.py");

@@ -1,4 +1,5 @@
 skiff_room(docker_daemon DEPS
+  skiff_docker_containers
   skiff_docker_images
   skiff_docker_system
 )

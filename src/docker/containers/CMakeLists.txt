@@ -1,0 +1,1 @@
+skiff_room(docker_containers DEPS skiff_docker_images skiff_node)
