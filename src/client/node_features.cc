@@ -8,7 +8,9 @@
 #include "absl/strings/str_join.h"
 #include "api/container_annotations.h"
 #include "api/egress.h"
+#include "api/fresh_tmpfs.h"
 #include "api/local_path.h"
+#include "api/peer_names.h"
 #include "api/pod_isolation.h"
 #include "api/storage.h"
 #include "base/sandbox_changes.h"
@@ -125,6 +127,8 @@ constexpr NodeFeature kNodeFeatures[] = {
     {"SkiffSandboxResume", "resuming a sandbox", ResumesSandbox},
     {"SkiffExistingHostPaths", "a path of the node among a sandbox's volumes",
      HasTrueAnnotation<kExistingHostPathsAnnotation>},
+    {"SkiffPeerNames", api::kPeerNames, HasAnyAnnotation<api::kPeerNames>},
+    {"SkiffFreshTmpfs", api::kFreshTmpfsAnnotation, HasAnyAnnotation<api::kFreshTmpfsAnnotation>},
     {kBlobsFeature, "large inputs, uploads and other Jobs' outputs",
      [](const PodWithClaims& subject) { return HasDataInputs(subject.pod.metadata()); }},
     {"SkiffEgress", "egress rules",

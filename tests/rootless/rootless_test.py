@@ -54,7 +54,7 @@ class Hosts(unittest.TestCase):
         return group / "login"
 
     def run_as_user(self, *cases, subordinate=False, tun=False, cgroup=None, prepare=None,
-                    resolv_conf=None, **env):
+                    resolv_conf=None, program="user_cases.py", **env):
         (self.place / "ids").write_text("tester:300000:65536\n" if subordinate else "")
         script = f"""
             mount --bind {ROOT} source; mount --bind {BUILD} build
@@ -68,7 +68,7 @@ class Hosts(unittest.TestCase):
             exec "$@"
         """
         words = ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups",
-                 sys.executable, "-B", "user_cases.py", *cases]
+                 sys.executable, "-B", program, *cases]
         if prepare:
             words = [sys.executable, "-B", __file__, prepare, *words]
         with self.host.entered():
@@ -94,6 +94,13 @@ class Hosts(unittest.TestCase):
     def test_sandboxes(self):
         self.run_as_user("Sandboxes")
         self.run_as_user("Sandboxes", subordinate=True, cgroup=self.delegate_cgroup())
+
+    @unittest.skipUnless(shutil.which("pasta") and (BUILD / "tools/bin/docker").exists(),
+                         "needs passt and the docker client")
+    def test_the_docker_socket(self):
+        self.run_as_user("HostNetwork", program="docker_cases.py")
+        self.run_as_user("PodNetwork", program="docker_cases.py", tun=True,
+                         SKIFF_ROOTLESS_NETWORK="pasta")
 
     def test_image_builds(self):
         self.run_as_user("Builds")

@@ -9,6 +9,7 @@
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 #include "network/dns/forwarder.h"
 #include "network/dns/listener.h"
+#include "network/dns/peer_zone.h"
 #include "network/dns/resolver.h"
 #include "network/dns/service_records.h"
 
@@ -28,7 +29,8 @@ class ClusterDns::Server {
         zone_(domain),
         records_(domain, &zone_),
         forwarder_(std::move(upstreams), loop, logger),
-        resolver_(&zone_, &forwarder_, &loop->rng()),
+        peers_(domain, client, loop),
+        resolver_(&zone_, &forwarder_, &loop->rng(), &peers_),
         services_(client, loop, api::ResourceOf<corev1::Service>()),
         slices_(client, loop, api::ResourceOf<discoveryv1::EndpointSlice>()) {
     services_.AddHandler([this](const api::ObjectPtr& before, const api::ObjectPtr& now) {
@@ -70,6 +72,7 @@ class ClusterDns::Server {
   Zone zone_;
   ServiceRecords records_;
   Forwarder forwarder_;
+  PeerZone peers_;
   Resolver resolver_;
   client::Informer services_;
   client::Informer slices_;

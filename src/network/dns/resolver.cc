@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "network/dns/peer_zone.h"
+
 namespace skiff::network::dns {
 namespace {
 
@@ -37,6 +39,12 @@ void Resolver::Answer(absl::string_view packet, Transport transport, Reply reply
   if (!query) return reply("");
   if (query->error != Rcode::kNoError) return reply(EncodeResponse(*query, {query->error}));
   std::string name = query->question.name;
+  if (peers_ != nullptr && peers_->Covers(name)) {
+    return peers_->Resolve(query->question,
+                           [query = *query, reply = std::move(reply)](const Response& response) {
+                             reply(EncodeResponse(query, response));
+                           });
+  }
   if (!synced_ && (zone_->Covers(name) || query->question.type == kTypePtr)) {
     return reply(EncodeResponse(*query, {Rcode::kServFail}));
   }

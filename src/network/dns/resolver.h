@@ -16,14 +16,16 @@
 
 namespace skiff::network::dns {
 
+class PeerZone;
+
 class Resolver {
  public:
   // Receives the response packet, or "" if the query is dropped.
   using Reply = std::function<void(std::string packet)>;
 
-  // The arguments outlive the resolver.
-  Resolver(const Zone* zone, Forwarder* forwarder, Rng* rng)
-      : zone_(zone), forwarder_(forwarder), rng_(rng) {}
+  // The arguments outlive the resolver. `peers` may be null.
+  Resolver(const Zone* zone, Forwarder* forwarder, Rng* rng, PeerZone* peers = nullptr)
+      : zone_(zone), forwarder_(forwarder), rng_(rng), peers_(peers) {}
 
   // Until this is called, names that the zone might hold get SERVFAIL.
   void MarkSynced() { synced_ = true; }
@@ -43,6 +45,7 @@ class Resolver {
   const Zone* const zone_;
   Forwarder* const forwarder_;
   Rng* const rng_;
+  PeerZone* const peers_;
   bool synced_ = false;
 
   absl::flat_hash_map<std::string, std::string> encoded_;  // By the query without its ID.

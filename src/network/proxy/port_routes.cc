@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "api/load_balancer.h"
+#include "api/node_published_ports.h"
 #include "api/validation/addresses.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 
@@ -123,10 +124,42 @@ std::optional<std::vector<IpPrefix>> SourceRangesOf(const corev1::Service& servi
   return std::vector<IpPrefix>(ranges.begin(), ranges.end());
 }
 
+// The routes of a port that is published at one address of the machine, or at all of them.
+void AddHostPortRoutes(const Frontend& frontend, const Balancing& target, const NodeLayout& node,
+                       std::vector<PortRoute>* routes) {
+  if (frontend.address.IsUnspecified()) {
+    return AddNodeRoutes(frontend, target, target, /*on_machine=*/true, node, routes);
+  }
+  routes->push_back({.frontend = frontend,
+                     .external = target,
+                     .reserves_port = frontend.address != node.host_address(),
+                     .on_node = true});
+  if (!frontend.address.IsLoopback()) routes->back().internal = target;
+}
+
+// The routes of one port of a Service of the class api::kOneNodeBalancerClass.
+void AddOneNodeRoutes(const corev1::Service& service, Frontend frontend, const Balancing& target,
+                      const NodeLayout& node, std::vector<PortRoute>* routes) {
+  for (const corev1::LoadBalancerIngress& entry : service.status().load_balancer().ingress()) {
+    const std::optional<Ip> address =
+        entry.ip().empty() ? Ip::Any(node.family()) : ParseInFamily(entry.ip(), node);
+    if (entry.hostname() != node.node_name || !address) continue;
+    frontend.address = *address;
+    for (const corev1::PortStatus& port : entry.ports()) {
+      if (port.port() == frontend.port && ProtocolNumber(port.protocol()) == frontend.protocol) {
+        AddHostPortRoutes(frontend, target, node, routes);
+      }
+    }
+  }
+}
+
 // The routes of one port at the addresses in the Service's status.
 void AddBalancerRoutes(const corev1::Service& service, Frontend frontend, Balancing internal,
                        Balancing external, const NodeLayout& node, std::vector<PortRoute>* routes) {
   internal.sources = external.sources = SourceRangesOf(service, node.family());
+  if (service.spec().load_balancer_class() == api::kOneNodeBalancerClass) {
+    return AddOneNodeRoutes(service, frontend, external, node, routes);
+  }
   const auto& entries = service.status().load_balancer().ingress();
   if (api::IsBalancedOn(service, api::kOnNodeAddresses)) {
     for (const corev1::PortStatus& port : entries.Get(0).ports()) {
@@ -253,15 +286,7 @@ std::vector<PortRoute> RoutesOfPod(const corev1::Pod& pod, const NodeLayout& nod
             .backends = {{address, static_cast<uint16_t>(port.container_port())}}};
         const Frontend frontend{*host_ip, ProtocolNumber(port.protocol()),
                                 static_cast<uint16_t>(port.host_port())};
-        if (frontend.address.IsUnspecified()) {
-          AddNodeRoutes(frontend, target, target, /*on_machine=*/true, node, &routes);
-          continue;
-        }
-        routes.push_back({.frontend = frontend,
-                          .external = target,
-                          .reserves_port = frontend.address != node.host_address(),
-                          .on_node = true});
-        if (!frontend.address.IsLoopback()) routes.back().internal = target;
+        AddHostPortRoutes(frontend, target, node, &routes);
       }
     }
   }

@@ -16,6 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "api/container_annotations.h"
 #include "api/egress.h"
+#include "api/peer_names.h"
 #include "api/pod_isolation.h"
 #include "api/validation/addresses.h"
 #include "base/status.h"
@@ -207,6 +208,10 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
     const std::string& domain = places.cluster_domain;
     std::vector<std::string> searches = {absl::StrCat(pod.metadata().namespace_(), ".svc.", domain),
                                          absl::StrCat("svc.", domain), domain};
+    if (pod.metadata().labels().contains(api::kPeerNames)) {
+      searches.insert(searches.begin(),
+                      absl::StrCat(pod.metadata().uid(), ".", api::kPeerSubdomain, ".", domain));
+    }
     for (const std::string& search : dns.searches) {
       if (search != ".") AddOnce(&searches, search);  // systemd-resolved writes "search .".
     }

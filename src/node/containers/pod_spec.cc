@@ -20,6 +20,7 @@
 #include "base/user_namespace.h"
 #include "client/node_features.h"
 #include "client/run_protocol.h"
+#include "node/containers/fresh_tmpfs.h"
 #include "node/containers/pod_env.h"
 #include "node/containers/pod_files.h"
 #include "node/pods/pids_limit.h"
@@ -386,6 +387,7 @@ absl::StatusOr<runtime::ContainerSpec> MakeContainerSpec(const corev1::Pod& pod,
   if (!places.volumes_dir.empty()) {
     SKIFF_RETURN_IF_ERROR(MakeNestedMountPoints(pod, container, out.mounts));
   }
+  SKIFF_RETURN_IF_ERROR(UseFreshTmpfs(pod, places.on_host, &out));
   return out;
 }
 

@@ -84,27 +84,25 @@ class LoopbackForward final : public ProcessBound, public PortForward {
     connections_.clear();
   }
 
-  absl::Status Listen(uint16_t port) {
+  absl::Status Listen(const Ip& ip, uint16_t port) {
     stop_.Reset(eventfd(0, EFD_CLOEXEC));
     if (!stop_.valid()) return ErrnoStatus(errno, "eventfd");
-    listener_.Reset(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    listener_.Reset(
+        socket(SocketFamily(ip.family()), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    sockaddr_storage address{};
     auto* const generic = reinterpret_cast<sockaddr*>(&address);
-    socklen_t size = sizeof address;
+    socklen_t size = ip.ToSocketAddress(port, &address);
     const int on = 1;
     if (!listener_.valid() ||
         setsockopt(listener_.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         bind(listener_.get(), generic, size) != 0 || listen(listener_.get(), SOMAXCONN) != 0 ||
         getsockname(listener_.get(), generic, &size) != 0) {
       const int error = errno;
-      const std::string what = absl::StrCat("cannot listen on 127.0.0.1:", port);
+      const std::string what = absl::StrCat("cannot listen on ", ip.WithPort(port));
       return error == EADDRINUSE ? absl::AlreadyExistsError(what + ": the port is in use")
                                  : ErrnoStatus(error, what);
     }
-    port_ = ntohs(address.sin_port);
+    port_ = ntohs(reinterpret_cast<sockaddr_in*>(generic)->sin_port);  // Also that of IPv6.
     Executor::Task accept = [this] { AcceptAll(); };
     SKIFF_ASSIGN_OR_RETURN(acceptor_, TaskThread::Start(&accept));
     return absl::OkStatus();
@@ -186,8 +184,13 @@ class LoopbackForward final : public ProcessBound, public PortForward {
 
 absl::StatusOr<std::unique_ptr<PortForward>> ForwardFromLoopback(
     uint16_t local_port, std::function<absl::StatusOr<UniqueFd>()> connect) {
+  return ForwardFromAddress(Ip::V4(INADDR_LOOPBACK), local_port, std::move(connect));
+}
+
+absl::StatusOr<std::unique_ptr<PortForward>> ForwardFromAddress(
+    const Ip& address, uint16_t local_port, std::function<absl::StatusOr<UniqueFd>()> connect) {
   auto forward = std::make_unique<LoopbackForward>(std::move(connect));
-  SKIFF_RETURN_IF_ERROR(forward->Listen(local_port));
+  SKIFF_RETURN_IF_ERROR(forward->Listen(address, local_port));
   return forward;
 }
 

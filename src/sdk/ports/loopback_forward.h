@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
+#include "base/ip_address.h"
 #include "base/unique_fd.h"
 #include "skiff/sandbox.h"
 
@@ -16,5 +17,8 @@ namespace skiff::sdk {
 // kAlreadyExists: `local_port` is in use. kResourceExhausted: there is no thread or descriptor.
 absl::StatusOr<std::unique_ptr<PortForward>> ForwardFromLoopback(
     uint16_t local_port, std::function<absl::StatusOr<UniqueFd>()> connect);
+// The same on any address of the machine.
+absl::StatusOr<std::unique_ptr<PortForward>> ForwardFromAddress(
+    const Ip& address, uint16_t local_port, std::function<absl::StatusOr<UniqueFd>()> connect);
 
 }  // namespace skiff::sdk

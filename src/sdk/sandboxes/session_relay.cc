@@ -109,15 +109,40 @@ SessionRelay::SessionRelay() = default;
 
 SessionRelay::~SessionRelay() { Stop(); }
 
+SessionRelay::RelayLoop* SessionRelay::Loop() {
+  const MutexLock lock(&mutex_);
+  if (loop_ == nullptr) loop_ = std::make_unique<RelayLoop>();
+  return loop_.get();
+}
+
+absl::StatusOr<UniqueFd> SessionRelay::OpenPort(client::NodeApi* node, const corev1::Pod& pod,
+                                                uint16_t port, client::PortSide side) {
+  RelayLoop* const loop = Loop();
+  UniqueFd ours;
+  const auto theirs = std::make_shared<UniqueFd>();
+  SKIFF_RETURN_IF_ERROR(MakeSessionSockets(&ours, theirs.get()));
+  const auto opened = Await<bool>(nullptr, [&](client::Callback<bool> done) {
+    auto session = std::make_shared<Relayed>();
+    session->node_has_answered = true;  // A port's bytes have no frame for a failure.
+    ProcessSink sink = loop->SinkOf(session, Relayed::kNode);
+    node->OpenPort(pod.metadata().namespace_(), pod.metadata().name(), port, side, &loop->executor,
+                   std::move(sink),
+                   [loop, theirs, session, done = std::move(done)](
+                       absl::StatusOr<std::unique_ptr<ProcessStream>> stream) mutable {
+                     if (!stream.ok()) return std::move(done)(stream.status());
+                     session->streams[Relayed::kNode] = *std::move(stream);
+                     const absl::Status status = loop->Relay(session, std::move(*theirs));
+                     std::move(done)(status.ok() ? absl::StatusOr<bool>(true) : status);
+                   });
+  });
+  SKIFF_RETURN_IF_ERROR(opened.status());
+  return ours;
+}
+
 absl::StatusOr<UniqueFd> SessionRelay::Open(client::NodeApi* node, const corev1::Pod& pod,
                                             const std::string& container, bool plain,
                                             const char* word) {
-  RelayLoop* loop = nullptr;
-  {
-    const MutexLock lock(&mutex_);
-    if (loop_ == nullptr) loop_ = std::make_unique<RelayLoop>();
-    loop = loop_.get();
-  }
+  RelayLoop* const loop = Loop();
   UniqueFd ours;
   const auto theirs = std::make_shared<UniqueFd>();
   SKIFF_RETURN_IF_ERROR(MakeSessionSockets(&ours, theirs.get()));

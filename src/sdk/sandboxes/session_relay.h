@@ -28,12 +28,17 @@ class SessionRelay {
   absl::StatusOr<UniqueFd> Open(client::NodeApi* node, const corev1::Pod& pod,
                                 const std::string& container, bool plain,
                                 const char* word = kSandboxSessionWord);
+  // Connects to a TCP port of any pod, with the errors of NodeApi::OpenPort.
+  absl::StatusOr<UniqueFd> OpenPort(client::NodeApi* node, const corev1::Pod& pod, uint16_t port,
+                                    client::PortSide side);
   // Ends the relayed sessions and joins the loop. No call of Open may be under way or follow.
   void Stop();
 
  private:
   struct RelayLoop;
   struct Relayed;
+
+  RelayLoop* Loop();
 
   Mutex mutex_;
   std::unique_ptr<RelayLoop> loop_ ABSL_GUARDED_BY(mutex_);  // Null until the first session.

@@ -1,0 +1,1 @@
+skiff_room(docker_networks DEPS skiff_docker_containers skiff_docker_objects)

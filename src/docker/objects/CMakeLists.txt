@@ -1,0 +1,1 @@
+skiff_room(docker_objects DEPS skiff_docker_core)

@@ -1,0 +1,1 @@
+skiff_room(docker_ports DEPS skiff_docker_networks)
