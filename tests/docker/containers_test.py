@@ -86,6 +86,13 @@ class LifeCycleTest(ContainerTest):
         self.assertEqual((state["Status"], state["Pid"]), ("exited", 0))
         self.assertGreater(self.call("GET", f"/containers/{container}/json?size=1")["SizeRw"], 0)
 
+    def test_a_tmpfs_is_empty_in_each_run(self):
+        container = self.create(["sh", "-c", "echo >> /t/runs; wc -l < /t/runs"], Tmpfs={"/t": ""})
+        for _ in range(2):
+            self.post(container, "start")
+            self.wait(container)
+        self.assertEqual(self.output(container), ["1", "1"])
+
     def test_requests_in_the_wrong_state(self):
         container = self.start_idle()
         self.post(container, "start", status=304)
@@ -159,7 +166,7 @@ class LifeCycleTest(ContainerTest):
     def test_settings_reach_the_process(self):
         script = ("id -u; id -G; hostname; pwd; echo $A; ulimit -n; test $$ != 1 && echo init; "
                   "cat /proc/sys/net/ipv4/ip_default_ttl; grep NoNewPrivs /proc/self/status; "
-                  "grep -c ' / .* ro,' /proc/self/mountinfo")
+                  "grep -c '^overlay / overlay ro,' /proc/mounts")
         container = self.start(
             ["sh", "-c", script],
             config={"User": "nobody", "Hostname": "a.b", "WorkingDir": "/tmp", "Env": ["A=$(B)"]},
@@ -269,6 +276,31 @@ class LifeCycleTest(ContainerTest):
                         "delete", "pod", "-n", "docker", f"seen-{container[:12]}"], check=True)
         eventually(lambda: self.engine.request("GET", "/containers/seen/json")[0] == 404)
         eventually(lambda: not self.kept())
+
+
+class ManyNodesTest(ContainerTest):
+    options: ClassVar = ("--nodes", "2")
+
+    def test_concurrent_requests_on_one_container_leave_it_consistent(self):
+        container = self.start_idle()
+        actions = ["stop?t=0", "start", "restart?t=0", "kill", "kill?signal=WINCH", "start"] * 4
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            statuses = set(pool.map(lambda action: self.engine.request(
+                "POST", f"/containers/{container}/{action}")[0], actions))
+        self.assertLessEqual(statuses, {204, 304, 409})
+        self.post(container, "stop?t=0")
+        lines = self.docker("events", "--since=0", f"--until={time.time()}", "--format={{.Action}}",
+                            "-f", f"container={container}", "-f", "event=start", "-f", "event=die")
+        self.assertEqual(lines.split(), ["start", "die"] * lines.count("start"))
+
+    def test_concurrent_runs_get_their_own_exit_codes(self):
+        def run(code):
+            return self.engine.run("run", "--rm", IMAGE, "sh", "-c", f"exit {code}").returncode
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            self.assertEqual(list(pool.map(run, range(16))), list(range(16)))
+        self.assertEqual(self.docker("ps", "-aq"), "")
+        eventually(self.kept, [])
 
 
 class DaemonRestartTest(ContainerTest):

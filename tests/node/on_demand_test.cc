@@ -24,7 +24,8 @@ void SetAnnotation(NodeWorld* world, const char* key, const std::string& value) 
 
 void AddFilesContainer(NodeWorld* world, const std::string& name) {
   auto pod = world->Get("p")->CopyAs<corev1::Pod>();
-  auto* files = pod->mutable_spec()->add_ephemeral_containers()->mutable_ephemeral_container_common();
+  auto* files =
+      pod->mutable_spec()->add_ephemeral_containers()->mutable_ephemeral_container_common();
   files->set_name(name);
   files->set_image("x");
   REQUIRE(world->Commit(client::Write::Update(std::move(pod), "ephemeralcontainers")).ok());

@@ -1,5 +1,6 @@
 """Docker's ports, networks and volumes without root. rootless_test.py prepares the host."""
 
+import signal
 import unittest
 import urllib.request
 
@@ -34,6 +35,19 @@ class HostNetwork(Case):
         reply = self.engine.request("POST", "/networks/create", {"Name": "shared"})[1]
         self.assertIn("do not isolate", reply["Warning"])
         self.assertIn("Internal", self.fails("network", "create", "--internal", "closed"))
+
+
+class KeptFiles(Case):
+    def test_a_container_starts_again_with_its_files_and_leaves_none(self):
+        script = "mkdir -p /d; echo >> /d/runs; wc -l < /d/runs; chown -R 5 /d 2>&-; chmod 0 /d"
+        container = self.docker("create", IMAGE, "sh", "-c", script)
+        for _ in range(2):
+            self.docker("start", container)
+            self.docker("wait", container)
+            self.engine.restart(signal.SIGTERM)
+        self.assertEqual(self.docker("logs", container).split(), ["1", "2"])
+        self.docker("rm", container)
+        eventually(lambda: list(self.engine.data_dir.glob("nodes/*/kept/*")), [])
 
 
 class PodNetwork(Case):

@@ -98,7 +98,8 @@ class Hosts(unittest.TestCase):
     @unittest.skipUnless(shutil.which("pasta") and (BUILD / "tools/bin/docker").exists(),
                          "needs passt and the docker client")
     def test_the_docker_socket(self):
-        self.run_as_user("HostNetwork", program="docker_cases.py")
+        self.run_as_user("HostNetwork", "KeptFiles", program="docker_cases.py")
+        self.run_as_user("KeptFiles", program="docker_cases.py", subordinate=True)
         self.run_as_user("PodNetwork", program="docker_cases.py", tun=True,
                          SKIFF_ROOTLESS_NETWORK="pasta")
 

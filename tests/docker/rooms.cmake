@@ -1,0 +1,1 @@
+set(SKIFF_TEST_DEPS skiff_docker_daemon)
