@@ -52,7 +52,8 @@ absl::StatusOr<sdk::ImageConfig> ReadExportedConfig(StreamReader* reader) {
 absl::StatusOr<std::string> SnapshotContainer(const ImageTask& task, const corev1::Pod& pod,
                                               const std::string& container,
                                               const std::string& description,
-                                              const sdk::ImageNaming& naming) {
+                                              const sdk::ImageNaming& naming,
+                                              const std::function<void(sdk::ImageConfig*)>& edit) {
   SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<runtime::Staging> staging,
                          task.store()->NewStaging());
   SKIFF_ASSIGN_OR_RETURN(std::unique_ptr<StreamReader> reader,
@@ -67,6 +68,7 @@ absl::StatusOr<std::string> SnapshotContainer(const ImageTask& task, const corev
     SKIFF_ASSIGN_OR_RETURN(diff_id, staging->AddNewLayer(reader->AsSource()));
   }
   config.AddStep(description, changes);
+  if (edit) edit(&config);
   return config.Commit(task.store(), *staging, naming);
 }
 

@@ -27,10 +27,10 @@ struct ImageTask {
 
 // The new image has the layers and the config of the container's image, and one more layer.
 // `description` goes into its history. Returns its reference; the errors are those of
-// client::NodeApi::ExportContainer and of the store.
-absl::StatusOr<std::string> SnapshotContainer(const ImageTask& task, const corev1::Pod& pod,
-                                              const std::string& container,
-                                              const std::string& description,
-                                              const sdk::ImageNaming& naming);
+// client::NodeApi::ExportContainer and of the store. `edit` may change the finished config.
+absl::StatusOr<std::string> SnapshotContainer(
+    const ImageTask& task, const corev1::Pod& pod, const std::string& container,
+    const std::string& description, const sdk::ImageNaming& naming,
+    const std::function<void(sdk::ImageConfig*)>& edit = nullptr);
 
 }  // namespace skiff::images

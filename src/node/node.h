@@ -103,6 +103,9 @@ class Node final : public client::NodeApi, private PodWorkers {
   void ExportContainer(const std::string& pod_namespace, const std::string& pod_name,
                        const std::string& container, const std::string& layer, Executor* reply_on,
                        ProcessSink sink, ProcessStarted started) override;
+  void OpenContainerCall(const std::string& pod_namespace, const std::string& pod_name,
+                         const std::string& container, const ContainerCall& call,
+                         Executor* reply_on, ProcessSink sink, ProcessStarted started) override;
   void ReadStats(Executor* reply_on, client::StatsCallback done) override;
   void ReadReport(const std::string& path, Executor* reply_on,
                   client::ReportCallback done) override;

@@ -3,11 +3,14 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <optional>
@@ -239,6 +242,16 @@ bool IsMountRoot(const std::string& path, absl::Status* error) {
   const std::optional<FileFacts> facts = Inspect(AT_FDCWD, path.c_str());
   if (!facts.has_value() && errno != ENOENT && error != nullptr) *error = ErrnoStatus(errno, path);
   return facts.has_value() && facts->is_mount_root;
+}
+
+bool IsOnKernelFileSystem(int fd) {
+  constexpr int64_t kMqueueMagic = 0x19800202;
+  constexpr int64_t kTypes[] = {
+      PROC_SUPER_MAGIC, SYSFS_MAGIC,   CGROUP_SUPER_MAGIC, CGROUP2_SUPER_MAGIC, DEVPTS_SUPER_MAGIC,
+      DEBUGFS_MAGIC,    TRACEFS_MAGIC, SECURITYFS_MAGIC,   BPF_FS_MAGIC,        kMqueueMagic};
+  struct statfs system {};
+  return fstatfs(fd, &system) == 0 &&
+         std::find(std::begin(kTypes), std::end(kTypes), system.f_type) != std::end(kTypes);
 }
 
 absl::Status GiveTreeToGroup(const std::string& dir, gid_t group) {

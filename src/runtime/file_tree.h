@@ -31,6 +31,9 @@ absl::Status GiveTreeToGroup(const std::string& dir, gid_t group);
 // A failure other than a missing path is stored in `*error`.
 bool IsMountRoot(const std::string& path, absl::Status* error = nullptr);
 
+// Returns whether the open file is on procfs, sysfs or a similar view of the kernel's state.
+bool IsOnKernelFileSystem(int fd);
+
 // Creates a directory for unrelated, short-lived subdirectories, and asks ext4 to spread them over
 // its block groups (chattr +T). Without a journal, ext4 looks at every recently deleted inode of a
 // group before it allocates one there. Best effort.

@@ -78,6 +78,10 @@ class ServedStream final : public http::DuplexUser,
       return node->ExportContainer(request.pod_namespace, request.pod, request.container,
                                    request.layer, loop_, std::move(sink), std::move(started));
     }
+    if (request.kind == NodeRequest::Kind::kCall) {
+      return node->OpenContainerCall(request.pod_namespace, request.pod, request.container,
+                                     request.call, loop_, std::move(sink), std::move(started));
+    }
     if (request.kind == NodeRequest::Kind::kPort) {
       return node->OpenPort(request.pod_namespace, request.pod, request.port, request.side, loop_,
                             std::move(sink), std::move(started));

@@ -6,6 +6,7 @@
 //   GET /stats?node=N
 //   GET /report?node=N&path=/metrics
 //   GET /export?…&container=C&layer=DIFF_ID
+//   GET /call?…&container=C&kind=3&path=/etc
 //
 // Threads: any.
 #pragma once
@@ -13,6 +14,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/container_call.h"
 #include "client/node_api.h"
 #include "http/message.h"
 #include "streaming/kubelet_caller.h"
@@ -20,7 +22,7 @@
 namespace skiff::streaming {
 
 struct NodeRequest {
-  enum class Kind { kLogs, kProcess, kPort, kStats, kExport, kReport };
+  enum class Kind { kLogs, kProcess, kPort, kStats, kExport, kReport, kCall };
   Kind kind = Kind::kLogs;
   KubeletCaller caller;
   std::string node;
@@ -31,6 +33,7 @@ struct NodeRequest {
   std::string report;
   client::LogOptions logs;
   ProcessRequest process;
+  ContainerCall call;  // Its `process` is sent as the one above.
   uint16_t port = 0;
   client::PortSide side = client::PortSide::kLocalhost;
 };

@@ -163,6 +163,16 @@ class RemoteNode final : public client::NodeApi {
     Call(std::move(request), reply_on, std::move(sink), std::move(started));
   }
 
+  void OpenContainerCall(const std::string& pod_namespace, const std::string& pod_name,
+                         const std::string& container, const ContainerCall& call,
+                         Executor* reply_on, ProcessSink sink, ProcessStarted started) override {
+    NodeRequest request = RequestFor(NodeRequest::Kind::kCall, pod_namespace, pod_name);
+    request.container = container;
+    request.process = call.process;
+    request.call = call;
+    Call(std::move(request), reply_on, std::move(sink), std::move(started));
+  }
+
   void ReadStats(Executor* reply_on, client::StatsCallback done) override {
     ReadWhole(RequestFor(NodeRequest::Kind::kStats, "", ""), reply_on,
               [done = std::move(done)](const absl::StatusOr<std::string>& summary) {

@@ -132,7 +132,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
   // readers get the container's bytes alone, because they may resume at an offset.
   void ReportLosses(const std::string& losses) {
     if (!options_.omit_stdout || options_.omit_stderr || options_.follow ||
-        options_.offset_bytes > 0 || options_.tail_lines || options_.since) {
+        options_.offset_bytes > 0 || options_.tail_lines || options_.since || options_.records) {
       return;
     }
     Emit(DescribeRotationLoss(skipped_) + losses);
@@ -150,11 +150,12 @@ class Follower : public std::enable_shared_from_this<Follower> {
     skipped_ += lost;
     if (skipped_ <= options_.offset_bytes) return;
     std::string line = std::exchange(partial_, false) ? "\n" : "";
-    if (options_.timestamps) {
+    if (options_.timestamps || options_.records) {
       char start[64] = "";
       const ssize_t size = pread(files_.front().get(), start, sizeof start, 0);
       const absl::string_view next(start, static_cast<size_t>(std::max<ssize_t>(size, 0)));
-      absl::StrAppend(&line, next.substr(0, next.find(' ') + 1));
+      absl::StrAppend(&line, next.substr(0, next.find(' ') + 1),
+                      options_.records ? "stderr F " : "");
     }
     Emit(absl::StrCat(line, "skiff: this reader fell behind, and log rotation dropped ",
                       exact ? "" : "up to ", lost, " bytes of stdout and stderr here\n"));
@@ -239,6 +240,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
       const auto time = api::ParseTime(line.time);
       if (time.ok() && *time < *options_.since) return;
     }
+    if (options_.records) return absl::StrAppend(out, raw, "\n");
     if (options_.timestamps && !partial_) absl::StrAppend(out, line.time, " ");
     absl::StrAppend(out, line.text, line.whole ? "\n" : "");
     partial_ = !line.whole;

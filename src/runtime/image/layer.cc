@@ -51,9 +51,20 @@ absl::Status MarkOpaque(int dir) {
   return ErrnoStatus(errno, "mark the directory opaque");
 }
 
+// Unlike fchmodat, does not follow a link that a container has put in the file's place.
+bool SetModeOfSpecialFile(int parent, const std::string& leaf, mode_t mode) {
+  const UniqueFd fd(openat(parent, leaf.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  struct stat info {};
+  if (!fd.valid() || fstat(fd.get(), &info) != 0) return false;
+  return S_ISLNK(info.st_mode) ||
+         chmod(absl::StrCat("/proc/self/fd/", fd.get()).c_str(), mode) == 0;
+}
+
 class Unpacker {
  public:
-  Unpacker(UniqueFd root, UnpackedLayer* layer) : root_(std::move(root)), layer_(layer) {}
+  // If `in_container`, the root is a container's and not a layer.
+  Unpacker(UniqueFd root, UnpackedLayer* layer, bool in_container = false)
+      : root_(std::move(root)), layer_(layer), in_container_(in_container) {}
 
   absl::Status Add(archive* reader, archive_entry* entry) {
     SKIFF_ASSIGN_OR_RETURN(const std::string name, CleanTarName(archive_entry_pathname(entry)));
@@ -68,7 +79,7 @@ class Unpacker {
 
   // Whiteouts come last: they apply to lower layers only, whatever the order of the entries.
   absl::Status Finish() {
-    SKIFF_RETURN_IF_ERROR(RemoveAt(root_.get(), kAufsLinks));
+    if (!in_container_) SKIFF_RETURN_IF_ERROR(RemoveAt(root_.get(), kAufsLinks));
     for (const auto& [dir, leaves] : whiteouts_) {
       SKIFF_RETURN_IF_ERROR(
           Annotate(AddWhiteouts(dir, leaves), absl::StrCat("whiteouts in \"", dir, "\"")));
@@ -89,8 +100,9 @@ class Unpacker {
     }
     if (name.empty()) return absl::OkStatus();  // A container's root is always 0755, root's.
     const auto [dir, leaf] = SplitLeaf(name);
-    if (dir != kAufsLinks && absl::StrContains("/" + dir, "/.wh.")) return absl::OkStatus();
-    if (absl::StartsWith(leaf, kWhiteoutPrefix)) {
+    if (!in_container_ && dir != kAufsLinks && absl::StrContains("/" + dir, "/.wh."))
+      return absl::OkStatus();
+    if (!in_container_ && absl::StartsWith(leaf, kWhiteoutPrefix)) {
       if (leaf == ".wh." || leaf == ".wh.." || leaf == ".wh...") {
         return absl::InvalidArgumentError("names nothing that a whiteout could hide");
       }
@@ -127,6 +139,10 @@ class Unpacker {
     while (true) {
       const int fd = static_cast<int>(
           syscall(SYS_openat2, root_.get(), path.empty() ? "." : path.c_str(), &how, sizeof how));
+      if (fd >= 0 && in_container_ && IsOnKernelFileSystem(fd)) {
+        close(fd);
+        return absl::PermissionDeniedError(absl::StrCat("/", path, " belongs to the kernel"));
+      }
       if (fd >= 0) return UniqueFd(fd);
       // EAGAIN: a rename or mount somewhere on the machine raced with a "..".
       if (errno != EAGAIN) return ErrnoStatus(errno, path);
@@ -137,8 +153,8 @@ class Unpacker {
   bool MakeImplicitDirectory(int parent, const std::string& leaf, const std::string& name) {
     if (mkdirat(parent, leaf.c_str(), 0755) != 0) return false;
     layer_->implicit_dirs.insert(name);
-    return fchownat(parent, leaf.c_str(), geteuid(), getegid(), 0) == 0 &&
-           fchmodat(parent, leaf.c_str(), 0755, 0) == 0;
+    const UniqueFd fd(openat(parent, leaf.c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    return fd.valid() && fchown(fd.get(), geteuid(), getegid()) == 0 && fchmod(fd.get(), 0755) == 0;
   }
 
   // Opens a directory inside the root, making what is missing (some archives leave parents out).
@@ -203,6 +219,7 @@ class Unpacker {
     };
     SKIFF_ASSIGN_OR_RETURN(const int opened, Replacing(leaf, "make the directory", open));
     const UniqueFd fd(opened);
+    if (in_container_ && IsOnKernelFileSystem(fd.get())) return absl::OkStatus();
     layer_->implicit_dirs.erase(name);
     directory_times_[name] = ModificationTimeOf(entry);
     return SetAttributes(fd.get(), entry);
@@ -242,7 +259,7 @@ class Unpacker {
     if (fchownat(parent, leaf.c_str(), MappedId(archive_entry_uid(entry)),
                  MappedId(archive_entry_gid(entry)), AT_SYMLINK_NOFOLLOW) != 0 ||
         (type != AE_IFLNK &&
-         fchmodat(parent, leaf.c_str(), archive_entry_perm(entry) & 07777, 0) != 0)) {
+         !SetModeOfSpecialFile(parent, leaf, archive_entry_perm(entry) & 07777))) {
       return ErrnoStatus(errno, "set owner and mode");
     }
     const timespec times[2] = {ModificationTimeOf(entry), ModificationTimeOf(entry)};
@@ -255,7 +272,8 @@ class Unpacker {
     if (target == name) return absl::OkStatus();
     const std::pair<std::string, std::string> from = SplitLeaf(target);
     // Whiteouts are empty files to the tools that deduplicate by hard links.
-    if (absl::StartsWith(from.second, kWhiteoutPrefix)) return RegularFile(nullptr, entry, leaf);
+    if (!in_container_ && absl::StartsWith(from.second, kWhiteoutPrefix))
+      return RegularFile(nullptr, entry, leaf);
     const auto dir = OpenIn(from.first);
     absl::Status status = dir.status();
     if (status.ok()) {
@@ -322,6 +340,7 @@ class Unpacker {
 
   const UniqueFd root_;
   UnpackedLayer* const layer_;
+  const bool in_container_;
   UniqueFd parent_;  // Of the previous entry; the next one is usually beside it.
   std::string parent_name_;
   bool parent_stale_ = false;
@@ -352,6 +371,21 @@ absl::StatusOr<UnpackedLayer> UnpackLayer(const ByteSource& tar, const std::stri
     return unpacker.Finish();
   }));
   return layer;
+}
+
+absl::Status UnpackIntoRoot(const ByteSource& tar, int root, const EntryFilter& filter) {
+  UniqueFd own(fcntl(root, F_DUPFD_CLOEXEC, 0));
+  if (!own.valid()) return ErrnoStatus(errno, "open the root");
+  UnpackedLayer unused;
+  Unpacker unpacker(std::move(own), &unused, /*in_container=*/true);
+  const auto add = [&](archive* reader, archive_entry* entry) {
+    const absl::StatusOr<bool> wanted = filter(entry);
+    return wanted.value_or(false) ? unpacker.Add(reader, entry) : wanted.status();
+  };
+  return AsFileOwner([&] {
+    SKIFF_RETURN_IF_ERROR(ReadTar(tar, nullptr, add).status());
+    return unpacker.Finish();
+  });
 }
 
 }  // namespace skiff::runtime

@@ -36,4 +36,9 @@ absl::StatusOr<UnpackedLayer> UnpackLayer(const ByteSource& tar, const std::stri
                                           const TarProgress& progress,
                                           const EntryFilter& filter = nullptr);
 
+// Unpacks `tar` over the files below the open directory `root`, which a container may be changing.
+// Names resolve as for UnpackLayer, but none is a whiteout. kPermissionDenied: an entry is on a
+// file system such as /proc.
+absl::Status UnpackIntoRoot(const ByteSource& tar, int root, const EntryFilter& filter);
+
 }  // namespace skiff::runtime

@@ -89,7 +89,8 @@ absl::StatusOr<std::vector<std::string>> SortedNamesIn(UniqueFd fd) {
 
 class TreePacker::State {
  public:
-  State(std::string root, PackOptions options) : root_(std::move(root)), options_(options) {
+  State(std::string root, PackOptions options)
+      : root_(std::move(root)), options_(std::move(options)) {
     if (Rootless()) user_namespace_ = OpenUserNamespace().value_or(nullptr);
     if (IsVolume()) {
       archive_write_set_format_pax(writer_.get());
@@ -118,6 +119,8 @@ class TreePacker::State {
   using Source = PackOptions::Source;
 
   bool IsVolume() const { return options_.source == Source::kVolume; }
+  bool IsContainer() const { return options_.source == Source::kContainer; }
+  bool HasWhiteouts() const { return !IsVolume() && !IsContainer(); }
 
   absl::Status Fill() {
     if (!std::exchange(started_, true)) SKIFF_RETURN_IF_ERROR(Annotate(AddRoot(), root_));
@@ -138,7 +141,8 @@ class TreePacker::State {
   }
 
   std::string Shown(const std::string& name) const {
-    return absl::StrCat(options_.source == Source::kLayer ? "" : root_, "/", name.substr(0, 200));
+    return absl::StrCat(options_.source == Source::kLayer || IsContainer() ? "" : root_, "/",
+                        name.substr(0, 200));
   }
 
   absl::Status Checked(int64_t result) const {
@@ -165,6 +169,11 @@ class TreePacker::State {
       const std::string list = ReadFileContents(root_ + ".implicit").value_or("");
       implicit_ = absl::StrSplit(list, '\0', absl::SkipEmpty());
     }
+    if (!options_.only.empty()) {
+      pending_ = {options_.only};
+      return absl::OkStatus();
+    }
+    if (IsContainer() && options_.prefix.empty()) implicit_ = {""};
     SKIFF_ASSIGN_OR_RETURN(UniqueFd fd, OpenBelow(".", O_RDONLY));
     return AddOpened("", std::move(fd));
   }
@@ -183,7 +192,7 @@ class TreePacker::State {
   absl::Status AddEntry(const std::string& name) {
     const std::filesystem::path path = name;
     const std::string leaf = path.filename();
-    if (!IsVolume() && leaf.starts_with(".wh.")) {
+    if (HasWhiteouts() && leaf.starts_with(".wh.")) {
       return absl::InvalidArgumentError("in an image such a name means a deleted file: rename it");
     }
     // O_PATH opens no device and no FIFO, whatever the name means by now. The whole path of a file
@@ -196,10 +205,14 @@ class TreePacker::State {
       return ErrnoStatus(errno == ENOTDIR ? ENOENT : errno, "open");
     }
     if (S_ISSOCK(info.st_mode)) return absl::OkStatus();
-    if (!IsVolume() && S_ISCHR(info.st_mode) && info.st_rdev == 0) {
+    if (HasWhiteouts() && S_ISCHR(info.st_mode) && info.st_rdev == 0) {
       return Write(NewPackedEntry(path.parent_path() / (".wh." + leaf), AE_IFREG | 0600));
     }
-    if (S_ISREG(info.st_mode) || S_ISDIR(info.st_mode)) {
+    const bool without_content =
+        IsContainer() && (IsOnKernelFileSystem(handle.get()) ||
+                          (options_.skips_mounts &&
+                           IsMountRoot(absl::StrCat("/proc/self/fd/", parent.get(), "/", leaf))));
+    if ((S_ISREG(info.st_mode) || S_ISDIR(info.st_mode)) && !without_content) {
       UniqueFd fd(open(absl::StrCat("/proc/self/fd/", handle.get()).c_str(),
                        O_RDONLY | O_NONBLOCK | O_CLOEXEC));
       return fd.valid() ? AddOpened(name, std::move(fd))
@@ -241,7 +254,7 @@ class TreePacker::State {
       const auto [first, is_new] = links_.emplace(std::pair(info.st_dev, info.st_ino), name);
       if (!is_new) {
         SKIFF_RETURN_IF_ERROR(CountPath(first->second));
-        archive_entry_set_hardlink(entry.get(), first->second.c_str());
+        archive_entry_set_hardlink(entry.get(), (options_.prefix + first->second).c_str());
         return Write(entry);
       }
     }
@@ -310,7 +323,7 @@ class TreePacker::State {
   }
 
   PackedEntry EntryFor(const std::string& name, const struct stat& info) const {
-    PackedEntry entry = NewPackedEntry(name, info.st_mode);
+    PackedEntry entry = NewPackedEntry(options_.prefix + name, info.st_mode);
     archive_entry_set_rdev(entry.get(), info.st_rdev);
     if (options_.source == Source::kUserFiles) return entry;
     archive_entry_set_uid(entry.get(), PackedId(info.st_uid));
@@ -320,7 +333,8 @@ class TreePacker::State {
       return entry;
     }
     // The root of a stored layer has the time at which it was unpacked.
-    if (!name.empty()) archive_entry_set_mtime(entry.get(), info.st_mtim.tv_sec, 0);
+    if (!name.empty() || IsContainer())
+      archive_entry_set_mtime(entry.get(), info.st_mtim.tv_sec, 0);
     return entry;
   }
 

@@ -22,10 +22,15 @@ struct PackOptions {
     kRootfs,     // A root file system on the host. Mount points in it are packed empty.
     kUserFiles,  // A directory or one file on the host. Owners, times and xattrs are dropped.
     kVolume,     // A volume's directory, with all xattrs, exact times and holes. No whiteouts.
+    kContainer,  // Files as a container sees them. No whiteouts; /proc and /sys are packed empty.
   };
   Source source = Source::kLayer;
   bool limit_holes = false;  // Rejects sparse files whose holes add up to more than 1 GiB.
   bool keep_holes = false;   // Packs sparse files as such, as kVolume always does.
+  // The rest is for kContainer.
+  std::string prefix = "";    // Starts every name, and is the root's. Empty: the root has no entry.
+  std::string only = "";      // If set, the one name in the root that is packed.
+  bool skips_mounts = false;  // Mount points are packed empty.
 };
 
 // Produces the tar piece by piece. A directory's first entry is "./".

@@ -22,8 +22,9 @@ namespace skiff::runtime {
 // Version 5 reserves space for records, answers the order "records" and rotates logs.
 // Version 6 adds the steps of head/hooks.c.
 // Version 7 enforces limits (head/run_limits.h), and answers the orders "stop" and "deadline".
+// Version 8 answers the order "attach-next".
 // The steps of head/pod_root.c are for pods with a user namespace, whose shims all know them.
-inline constexpr int kShimVersion = 7;
+inline constexpr int kShimVersion = 8;
 
 // What both kinds of container need to know of their place.
 struct ContainerPlace {

@@ -23,6 +23,7 @@ constexpr size_t kReadSize = 64 << 10;
 // What a process wrote to its terminal before it ended is at most what terminals hold; what comes
 // beyond that is from others that it left behind.
 constexpr size_t kMostAfterExit = 256 << 10;
+constexpr size_t kLargestPipeBytes = 1 << 20;  // The default of pipe-max-size.
 
 // The limit is the process's, too, whichever clusters and runtimes it has.
 std::atomic<int64_t> reserved_descriptors = 0;
@@ -111,6 +112,7 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
         terminal_(std::move(ends.terminal)),
         is_process_(ends.keeper.valid()),
         ends_with_input_(ends.ends_with_input),
+        ends_with_process_(ends.ends_with_process),
         keeper_(loop, std::move(ends.keeper), Guarded([this] { HearKeeper(); })) {}
 
   void Begin(std::shared_ptr<StreamBridge> bridge) {
@@ -217,7 +219,7 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
           read(outlet->fd.get(), state_->buffer, std::min(room, sizeof state_->buffer));
       if (n < 0 && errno == EINTR) continue;
       // With the process its terminal ends, whoever still has it.
-      const bool last = exit_code_.has_value() && terminal_.valid();
+      const bool last = exit_code_.has_value() && (terminal_.valid() || ends_with_process_);
       if (n < 0 && errno == EAGAIN && !last) return outlet->fd.Await(UV_READABLE);
       if (n < 0 && !is_process_) return Finish(Broken());
       if (n <= 0) {
@@ -227,7 +229,8 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
       bridge_->PutOutput(outlet->from, std::string(state_->buffer, static_cast<size_t>(n)));
       if (!last) return outlet->fd.Await(UV_READABLE);  // Others have their turn.
       outlet->after_exit += static_cast<size_t>(n);
-      if (outlet->after_exit > kMostAfterExit) return CloseOutlet(outlet);
+      const size_t most = terminal_.valid() ? kMostAfterExit : kLargestPipeBytes;
+      if (outlet->after_exit > most) return CloseOutlet(outlet);
     }
   }
 
@@ -268,6 +271,7 @@ class DescriptorStreams::Stream : public std::enable_shared_from_this<Stream> {
   UniqueFd terminal_;
   const bool is_process_;
   const bool ends_with_input_;
+  const bool ends_with_process_;
   PolledFd keeper_;
   std::optional<int> exit_code_;
   absl::Status write_error_;  // Reported after the output that arrived before it.

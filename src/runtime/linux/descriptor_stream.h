@@ -28,6 +28,7 @@ struct StreamEnds {
   // which ends when both its halves have.
   UniqueFd keeper;
   bool ends_with_input = false;    // Once all input is written, it is over, with exit code 0.
+  bool ends_with_process = false;  // As with a terminal, later output of its children is lost.
   std::shared_ptr<void> reserved;  // For all of these.
 };
 

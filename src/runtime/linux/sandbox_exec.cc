@@ -210,11 +210,14 @@ absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_u
                                                         const std::string& leaf,
                                                         const UniqueFd& process,
                                                         const std::vector<std::string>& command,
-                                                        bool tty) const {
-  const std::string program = ReadRecord(absl::StrCat(Dir(pod_uid), "/", leaf, "/program"));
+                                                        bool tty, const ContainerCall* call) const {
+  std::string program = ReadRecord(absl::StrCat(Dir(pod_uid), "/", leaf, "/program"));
   if (program.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("the record of how container ", leaf, " was started is gone"));
+  }
+  if (call != nullptr) {
+    SKIFF_ASSIGN_OR_RETURN(program, ProgramForCall(program, process, *call));
   }
   const std::string inside = absl::StrCat("/proc/self/fd/", process.get());
   const std::string group = Group(pod_uid, leaf);
@@ -239,7 +242,7 @@ absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_u
   if (!enters_after_fork && UsesImages()) script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
   if (tty) script.Step({"terminal"});
   script.Append(program);
-  if (tty) script.Step({"setenv", "TERM=xterm"});
+  if (tty && call == nullptr) script.Step({"setenv", "TERM=xterm"});
   AddArguments(command, &script);
   return script.bytes();
 }
@@ -247,7 +250,7 @@ absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_u
 absl::StatusOr<SandboxRuntime::Entered> SandboxRuntime::Enter(
     const std::string& pod_uid, const std::string& container,
     const std::vector<std::string>& command, bool tty, ProgramStreams streams,
-    absl::Duration timeout) {
+    absl::Duration timeout, const ContainerCall* call) {
   SKIFF_ASSIGN_OR_RETURN(const PodState pod, State(pod_uid));
   const ContainerState* target = nullptr;
   for (const ContainerState& state : pod.containers) {
@@ -255,9 +258,9 @@ absl::StatusOr<SandboxRuntime::Entered> SandboxRuntime::Enter(
   }
   if (target == nullptr) return NotRunning(container);
   SKIFF_ASSIGN_OR_RETURN(const UniqueFd process, FindInside(pod_uid, *target));
-  SKIFF_ASSIGN_OR_RETURN(
-      const std::string script,
-      EnterScript(pod_uid, absl::StrCat(container, ".", target->attempt), process, command, tty));
+  SKIFF_ASSIGN_OR_RETURN(const std::string script,
+                         EnterScript(pod_uid, absl::StrCat(container, ".", target->attempt),
+                                     process, command, tty, call));
   const UniqueFd file(memfd_create("enter", MFD_CLOEXEC));
   if (!WriteFully(file.get(), script)) {
     return ErrnoStatus(errno, "memfd");
@@ -310,7 +313,8 @@ absl::StatusOr<Runtime::ExecResult> SandboxRuntime::Exec(const std::string& pod_
 
 absl::StatusOr<StreamEnds> SandboxRuntime::StartProcess(const std::string& pod_uid,
                                                         const std::string& container,
-                                                        const ProcessRequest& request) {
+                                                        const ProcessRequest& request,
+                                                        const ContainerCall* call) {
   StreamEnds ends;
   SKIFF_ASSIGN_OR_RETURN(ends.reserved, ReserveDescriptors(kProcessDescriptors));
   UniqueFd in, out, err;
@@ -327,8 +331,9 @@ absl::StatusOr<StreamEnds> SandboxRuntime::StartProcess(const std::string& pod_u
   if (request.stderr && has_pipes) {
     SKIFF_RETURN_IF_ERROR(MakePipe(/*reads=*/false, &ends.error, &err));
   }
-  SKIFF_ASSIGN_OR_RETURN(Entered entered, Enter(pod_uid, container, request.command, request.tty,
-                                                {in.get(), out.get(), err.get()}, kLongestStart));
+  SKIFF_ASSIGN_OR_RETURN(Entered entered,
+                         Enter(pod_uid, container, request.command, request.tty,
+                               {in.get(), out.get(), err.get()}, kLongestStart, call));
   ends.keeper = std::move(entered.keeper);
   if (entered.terminal.valid()) {
     if (request.stdin) ends.input.Reset(fcntl(entered.terminal.get(), F_DUPFD_CLOEXEC, 0));

@@ -427,6 +427,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartContainer(const std::string&
     unlink(absl::StrCat(dir, "/", leaf, ".script").c_str());
     if (!absl::IsFailedPrecondition(started.status())) return started;
     RecordFailure(pod_uid, container, started.status());
+    waiting_attaches_.Drop(dir, container.name);
   }
   if (container.attempt > 0) ForgetAttempts(pod, container.name, container.attempt);
   return started;
@@ -525,6 +526,7 @@ absl::StatusOr<ContainerState> SandboxRuntime::StartAttempt(const PodSpec& pod, 
                    launch.stop_signal, "\n", launch.repository_digest)));
   SKIFF_RETURN_IF_ERROR(WriteScripts(place.dir, launch));
   if (container.before_start) SKIFF_RETURN_IF_ERROR(container.before_start());
+  const std::shared_ptr<void> starting = waiting_attaches_.HandOver(dir, container.name);
   SKIFF_ASSIGN_OR_RETURN(
       const std::string answer,
       OrderHead(dir,
@@ -680,6 +682,7 @@ int64_t SandboxRuntime::WrittenBytes(const std::string& pod_uid, const std::stri
 }
 
 absl::Status SandboxRuntime::RemovePod(const std::string& pod_uid) {
+  waiting_attaches_.Drop(Dir(pod_uid));
   SKIFF_RETURN_IF_ERROR(CheckName("pod uid", pod_uid));
   return RemoveSandbox(pod_uid, /*with_logs=*/true);
 }

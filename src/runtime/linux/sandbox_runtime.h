@@ -31,10 +31,13 @@
 #include "runtime/linux/pod_cache.h"
 #include "runtime/linux/pod_users.h"
 #include "runtime/linux/shim_launcher.h"
+#include "runtime/linux/waiting_attaches.h"
 #include "runtime/rootless/id_mapping.h"
 #include "runtime/runtime.h"
 
 namespace skiff::runtime {
+
+class CallChannel;
 
 struct SandboxOptions {
   std::string state_dir;  // Made if missing; absolute.
@@ -107,6 +110,9 @@ class SandboxRuntime final : public Runtime {
                    ProcessStarted started) override;
   void OpenPort(const std::string& pod_uid, const std::string& address, uint16_t port,
                 Executor* executor, ProcessSink sink, ProcessStarted started) override;
+  void OpenContainerCall(const std::string& pod_uid, const std::string& container,
+                         const ContainerCall& call, const std::atomic<bool>* keep_going,
+                         Executor* executor, ProcessSink sink, ProcessStarted started) override;
   absl::Status StopPod(const std::string& pod_uid) override;
   absl::Status RemovePod(const std::string& pod_uid) override;
 
@@ -143,12 +149,22 @@ class SandboxRuntime final : public Runtime {
   absl::StatusOr<UniqueFd> FindInside(const std::string& pod_uid, const ContainerState& container);
   absl::StatusOr<std::string> EnterScript(const std::string& pod_uid, const std::string& leaf,
                                           const UniqueFd& process,
-                                          const std::vector<std::string>& command, bool tty) const;
+                                          const std::vector<std::string>& command, bool tty,
+                                          const ContainerCall* call) const;
   absl::StatusOr<Entered> Enter(const std::string& pod_uid, const std::string& container,
                                 const std::vector<std::string>& command, bool tty,
-                                ProgramStreams streams, absl::Duration timeout);
+                                ProgramStreams streams, absl::Duration timeout,
+                                const ContainerCall* call = nullptr);
   absl::StatusOr<StreamEnds> StartProcess(const std::string& pod_uid, const std::string& container,
-                                          const ProcessRequest& request);
+                                          const ProcessRequest& request,
+                                          const ContainerCall* call = nullptr);
+  static absl::StatusOr<std::string> ProgramForCall(const std::string& program,
+                                                    const UniqueFd& process,
+                                                    const ContainerCall& call);
+  absl::StatusOr<StreamEnds> AttachOutput(const std::string& pod_uid, const std::string& container,
+                                          ProcessRequest request);
+  absl::Status ServeCall(const std::string& pod_uid, const std::string& container,
+                         const ContainerCall& call, CallChannel* channel);
   absl::StatusOr<StreamEnds> Attach(const std::string& pod_uid, const std::string& container,
                                     const ProcessRequest& request);
   absl::StatusOr<StreamEnds> Connect(const std::string& pod_uid, const std::string& address,
@@ -176,6 +192,7 @@ class SandboxRuntime final : public Runtime {
       absl::FailedPreconditionError("only pods with an image can have a user namespace");
   std::unique_ptr<Watching> watching_;  // Loop only.
   std::unique_ptr<DescriptorStreams> streams_;
+  WaitingAttaches waiting_attaches_;
   mutable Mutex mutex_;
   PodChanged listener_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, std::shared_ptr<PodCache>> caches_ ABSL_GUARDED_BY(mutex_);  // By pod uid.

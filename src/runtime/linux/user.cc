@@ -48,10 +48,15 @@ void AddMemberships(const std::string& table, const std::string& name,
 }  // namespace
 
 absl::StatusOr<User> ResolveUser(const ContainerSpec& container, const Image& image) {
+  return ResolveUser(container, image.user,
+                     ReadLayeredFile(image.layer_dirs, "etc/passwd", kMaxFile),
+                     ReadLayeredFile(image.layer_dirs, "etc/group", kMaxFile));
+}
+
+absl::StatusOr<User> ResolveUser(const ContainerSpec& container, const std::string& image_user,
+                                 const std::string& passwd, const std::string& group) {
   const std::pair<std::string, std::string> written =
-      absl::StrSplit(image.user, absl::MaxSplits(':', 1));
-  const std::string passwd = ReadLayeredFile(image.layer_dirs, "etc/passwd", kMaxFile);
-  const std::string group = ReadLayeredFile(image.layer_dirs, "etc/group", kMaxFile);
+      absl::StrSplit(image_user, absl::MaxSplits(':', 1));
   User user;
   std::vector<std::string> row;
   if (container.uid) {

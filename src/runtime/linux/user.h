@@ -19,5 +19,8 @@ struct User : ContainerUser {
 // kInvalidArgument: run_as_non_root and it would be root; kFailedPrecondition: a name that the
 // image does not have.
 absl::StatusOr<User> ResolveUser(const ContainerSpec& container, const Image& image);
+// The same for the USER[:GROUP] of an image, and the content of those two files.
+absl::StatusOr<User> ResolveUser(const ContainerSpec& container, const std::string& image_user,
+                                 const std::string& passwd, const std::string& group);
 
 }  // namespace skiff::runtime

@@ -33,6 +33,7 @@ class ImageConfig {
   static absl::StatusOr<ImageConfig> Parse(const std::string& json);
 
   std::vector<std::string>& diff_ids() { return diff_ids_; }
+  api::JsonValue& document() { return root_; }
   std::string working_dir() { return Section().TextOf("WorkingDir"); }
 
   // Appends to the history. `diff_id` is empty for a step that adds no layer.

@@ -318,6 +318,7 @@ static void start(char** args, char* answer, size_t size) {
     /* A long copy of the inputs is no part of the running time. */
     if (now_ns() - started > 1000000000) started = now_ns();
     take_over(c, ways);
+    pass_on_attached(&c->output);
     c->pid = pid;
     begin_limits(&c->limits, args[10], args[1], c->attempt, started);
     pod_deadline = atoll(args[11]);
@@ -327,6 +328,7 @@ static void start(char** args, char* answer, size_t size) {
     flush_record(&c->run);
     snprintf(answer, size, "ok %d %lld", pid, started);
   } else {
+    pass_on_attached(NULL);
     close_end(&c->output.log.fd);
     discard_record(&c->run);
     discard_record(&c->exit);
@@ -466,6 +468,9 @@ static void serve(struct watch* client) {
       admit(given, given_count, answer, sizeof answer);
     } else if (count >= 3 && strcmp(args[0], "attach") == 0) {
       returned = join_in(args, given, given_count, answer, sizeof answer);
+    } else if (given_count == 3 && strcmp(args[0], "attach-next") == 0) {
+      int failed = attach_next(given[0], given[1], given[2]);
+      snprintf(answer, sizeof answer, failed ? "err cannot attach" : "ok");
     } else {
       snprintf(answer, sizeof answer, "err an order that this head does not know");
     }

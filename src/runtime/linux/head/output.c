@@ -253,3 +253,19 @@ int attach(struct output* o, int out, int err, int channel) {
   o->attached = a;
   return 0;
 }
+
+/* Has no streams, only the clients of attach_next(). */
+static struct output next_output;
+
+int attach_next(int out, int err, int channel) {
+  next_output.streams[0].watch.fd = next_output.streams[1].watch.fd = -1;
+  return attach(&next_output, out, err, channel);
+}
+
+void pass_on_attached(struct output* o) {
+  while (o == NULL && next_output.attached != NULL) let_go(next_output.attached);
+  if (o == NULL) return;
+  o->attached = next_output.attached;
+  next_output.attached = NULL;
+  for (struct attached* a = o->attached; a != NULL; a = a->next) a->output = o;
+}

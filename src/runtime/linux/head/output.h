@@ -38,4 +38,10 @@ void end_output(struct output* o, const char* end);
  * or the container has ended. They stay the caller's. 0, or -1 and errno. */
 int attach(struct output* o, int out, int err, int channel);
 
+/* The order "attach-next": as attach(), to the container that the shim starts next. */
+int attach_next(int out, int err, int channel);
+
+/* Attaches those clients to `o`, which has just been opened. NULL lets them go. */
+void pass_on_attached(struct output* o);
+
 #endif
