@@ -1,5 +1,6 @@
 skiff_room(docker_daemon DEPS
   skiff_docker_containers
+  skiff_docker_files
   skiff_docker_images
   skiff_docker_networks
   skiff_docker_ports

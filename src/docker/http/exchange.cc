@@ -1,5 +1,7 @@
 #include "docker/http/exchange.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "absl/strings/ascii.h"
@@ -145,8 +147,20 @@ absl::Status Exchange::Hijack(absl::string_view content_type) {
   if (responded()) return absl::InternalError("the response has already begun");
   if (!DiscardBody()) return absl::InvalidArgumentError("the request's body is incomplete");
   state_ = State::kHijacked;
-  if (head_.Header("upgrade").empty()) return connection_->Write({Head(200, content_type, "")});
-  return connection_->Write({Head(101, content_type, "Connection: Upgrade\r\nUpgrade: tcp\r\n")});
+  absl::Status sent = connection_->Write(
+      {head_.Header("upgrade").empty()
+           ? Head(200, content_type, "")
+           : Head(101, content_type, "Connection: Upgrade\r\nUpgrade: tcp\r\n")});
+  // docker-py reads the head through a buffer and the stream from the socket, so it would lose
+  // output that arrives together with the head.
+  constexpr absl::Duration kLongestPause = absl::Milliseconds(500);
+  int unread = 0;
+  for (absl::Duration pause = absl::Microseconds(50);
+       pause < kLongestPause && ioctl(connection_->fd(), SIOCOUTQ, &unread) == 0 && unread > 0 &&
+       cancellation()->Sleep(pause);
+       pause *= 1.5) {
+  }
+  return sent;
 }
 
 absl::Status Exchange::Write(absl::string_view bytes) {

@@ -244,6 +244,7 @@ class TreePacker::State {
       if (options_.source == Source::kRootfs && !name.empty() && IsMountRoot(root_ + "/" + name)) {
         return absl::OkStatus();
       }
+      if (IsContainer() && IsOnKernelFileSystem(fd.get())) return absl::OkStatus();
       SKIFF_ASSIGN_OR_RETURN(const std::vector<std::string> names, SortedNamesIn(std::move(fd)));
       for (auto it = names.rbegin(); it != names.rend(); ++it) {
         SKIFF_RETURN_IF_ERROR(CountPath(pending_.emplace_back(prefix + *it)));

@@ -1,0 +1,1 @@
+skiff_room(docker_files DEPS skiff_docker_streams skiff_docker_images)

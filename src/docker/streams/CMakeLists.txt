@@ -1,0 +1,1 @@
+skiff_room(docker_streams DEPS skiff_docker_core skiff_docker_containers)
