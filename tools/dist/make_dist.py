@@ -26,7 +26,7 @@ Version: {version}
 Architecture: {architecture}
 Maintainer: The Skiff authors
 Installed-Size: {size}
-Depends: libc6 (>= {glibc}), libgcc-s1 | libgcc1, ca-certificates
+Depends: libc6 (>= {glibc}), libgcc-s1 | libgcc1, ca-certificates, e2fsprogs
 Suggests: libabsl-dev
 Section: admin
 Priority: optional
