@@ -15,7 +15,7 @@ absl::StatusOr<std::vector<SandboxInfo>> WorkloadCalls::ListSandboxes(
       "pods", name_space.empty() ? "default" : name_space,
       absl::StrCat(kSandboxLabel, label_selector.empty() ? "" : ",", label_selector), ""};
   return With([&](const OpenParts& parts) -> absl::StatusOr<std::vector<SandboxInfo>> {
-    FinishInterruptedStops(*this, query.name_space).IgnoreError();
+    SKIFF_RETURN_IF_ERROR(FinishInterruptedStops(*this, query.name_space));
     SKIFF_ASSIGN_OR_RETURN(const client::ListResult pods, parts.objects.List(query));
     std::vector<SandboxInfo> sandboxes;
     for (const api::ObjectPtr& pod : pods.items) {

@@ -13,6 +13,7 @@ import skiff
 import support
 from as_user_test import user_with
 from support import eventually, image, temporary_directory
+from support.api_proxy import ApiProxy, failure
 from support.image import IMAGE
 
 SOON = 60
@@ -130,6 +131,20 @@ class Journals(Case):
         box.stop()
         self.assertEqual(CLUSTER.list("secrets", labels=JOURNAL), [])
         self.assert_resumes(box, b"new")
+
+    def test_an_error_in_listing_them_is_not_taken_for_the_end_of_the_sandbox(self):
+        def fail_for_secrets(head):
+            return failure(500, "InternalError") if "/secrets?" in head else None
+
+        with (skiff.Cluster(runtime="fake", listen="http://127.0.0.1:0") as cluster,
+              ApiProxy(cluster.url, fail_for_secrets) as proxy,
+              skiff.connect(proxy.kubeconfig) as remote):
+            for call in (lambda: remote.find_sandbox("missing"), remote.sandboxes):
+                with self.assertRaisesRegex(skiff.SkiffError, "InternalError"):
+                    call()
+            proxy.answer = lambda head: failure(403, "Forbidden") if "/secrets?" in head else None
+            self.assertEqual(remote.sandboxes(), [])
+            self.assertRaises(skiff.NotFoundError, remote.find_sandbox, "missing")
 
     def test_only_a_user_who_may_create_pods_writes_one(self):
         user = user_with(CLUSTER, "create,patch secrets")

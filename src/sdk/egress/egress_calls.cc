@@ -21,16 +21,12 @@ namespace {
 constexpr int kMostEgressUpdateAttempts = 100;
 constexpr absl::Duration kEgressWaitSlice = absl::Milliseconds(200);
 
-ObjectRef RefOfEgressPod(const api::Object& pod) {
-  return {"pods", pod.meta().namespace_(), pod.meta().name()};
-}
-
 absl::Status EgressPodIsGone(const api::Object& pod) {
   return api::NotFound(pod.resource(), pod.meta().name());
 }
 
 absl::StatusOr<api::ObjectPtr> GetSamePod(Objects& objects, const api::Object& pod) {
-  SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr now, objects.Get(RefOfEgressPod(pod)));
+  SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr now, objects.Get(RefOfPod(pod.meta())));
   if (now->meta().uid() != pod.meta().uid()) return EgressPodIsGone(pod);
   return now;
 }
@@ -40,7 +36,7 @@ absl::StatusOr<api::ObjectPtr> GetSamePod(Objects& objects, const api::Object& p
 absl::StatusOr<int64_t> RequestEgressReport(Objects& objects, const api::Object& pod,
                                             const std::optional<std::string>& rules) {
   for (int attempt = 1;; ++attempt) {
-    SKIFF_ASSIGN_OR_RETURN(const std::string text, objects.GetJson(RefOfEgressPod(pod)));
+    SKIFF_ASSIGN_OR_RETURN(const std::string text, objects.GetJson(RefOfPod(pod.meta())));
     SKIFF_ASSIGN_OR_RETURN(api::JsonValue json, api::JsonValue::Parse(text));
     api::JsonValue& meta = json.Member("metadata");
     if (meta.TextOf("uid") != pod.meta().uid()) return EgressPodIsGone(pod);
@@ -67,7 +63,7 @@ absl::StatusOr<api::EgressReport> AwaitEgressReport(Objects& objects, const api:
   const auto answers = [request, uid = pod.meta().uid()](const api::Object& now) {
     return now.meta().uid() != uid || api::EgressReport::Of(now.meta()).request >= request;
   };
-  const absl::Status waited = objects.WaitUntil(RefOfEgressPod(pod), answers, "its node", timeout);
+  const absl::Status waited = objects.WaitUntil(RefOfPod(pod.meta()), answers, "its node", timeout);
   if (absl::IsDeadlineExceeded(waited)) {
     return absl::DeadlineExceededError(
         absl::StrCat("timed out: node \"", pod.As<corev1::Pod>().spec().node_name(),

@@ -11,6 +11,10 @@
 
 namespace skiff::sdk {
 
+inline ObjectRef RefOfPod(const metav1::ObjectMeta& pod) {
+  return {"pods", pod.namespace_(), pod.name()};
+}
+
 inline constexpr char kRunSecondsAnnotation[] = "fake.skiff.dev/run-seconds";
 
 // Returns the label selector of a workload or a Service; empty if it has none.

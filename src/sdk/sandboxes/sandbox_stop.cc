@@ -17,6 +17,7 @@
 #include "client/run_data.h"
 #include "http/client.h"
 #include "sdk/files/uploads.h"
+#include "sdk/pods/workload_pods.h"
 #include "sdk/sandboxes/sandbox_control.h"
 #include "sdk/sandboxes/stopped_pod.h"
 #include "sdk/waits/cluster_access.h"
@@ -39,10 +40,6 @@ absl::StatusOr<corev1::Pod> ReadSandboxPod(Cluster& cluster, const ObjectRef& re
   corev1::Pod pod;
   SKIFF_RETURN_IF_ERROR(api::DecodeJson(json, &pod));
   return pod;
-}
-
-ObjectRef RefOfSandboxPod(const corev1::Pod& pod) {
-  return {"pods", pod.metadata().namespace_(), pod.metadata().name()};
 }
 
 absl::StatusOr<ObjectRef> WriteStopJournal(Cluster& cluster, const corev1::Pod& old,
@@ -92,11 +89,15 @@ struct StopJournal {
   corev1::Pod stopped;
 };
 
-std::vector<StopJournal> ListStopJournals(Cluster& cluster, const std::string& name_space) {
+// A user who may not list Secrets finds none.
+absl::StatusOr<std::vector<StopJournal>> ListStopJournals(Cluster& cluster,
+                                                          const std::string& name_space) {
   std::vector<StopJournal> journals;
   const auto json = cluster.List({"secrets", name_space, kStopJournalLabel, ""});
+  if (absl::IsPermissionDenied(json.status())) return journals;
   auto list = json.ok() ? api::JsonValue::Parse(*json) : json.status();
-  if (!list.ok() || list->Member("items").items().empty()) return journals;
+  if (!list.ok()) return Annotate(list.status(), "cannot look for an interrupted stop");
+  if (list->Member("items").items().empty()) return journals;
   // Another Kubernetes does not check who writes a journal.
   const auto access = ClusterAccess::Of(&cluster);
   if (!access.ok() || !(*access)->Blobs().ok()) return journals;
@@ -117,9 +118,10 @@ std::vector<StopJournal> ListStopJournals(Cluster& cluster, const std::string& n
   return journals;
 }
 
-std::vector<StopJournal> StopJournalsOf(Cluster& cluster, const ObjectRef& ref,
-                                        const std::string& id) {
-  std::vector<StopJournal> journals = ListStopJournals(cluster, ref.name_space);
+absl::StatusOr<std::vector<StopJournal>> StopJournalsOf(Cluster& cluster, const ObjectRef& ref,
+                                                        const std::string& id) {
+  SKIFF_ASSIGN_OR_RETURN(std::vector<StopJournal> journals,
+                         ListStopJournals(cluster, ref.name_space));
   std::erase_if(journals,
                 [&](const auto& each) { return SandboxIdOf(each.stopped.metadata()) != id; });
   return journals;
@@ -144,13 +146,13 @@ absl::Status KeptByJournal(const std::string& name, const ObjectRef& journal,
 // Returns false if the pod has changed since it was read.
 absl::StatusOr<bool> TryToReplacePod(Cluster& cluster, const corev1::Pod& old,
                                      const std::string& blob) {
-  const ObjectRef ref = RefOfSandboxPod(old);
+  const ObjectRef ref = RefOfPod(old.metadata());
   const std::string& id = SandboxIdOf(old.metadata());
   SKIFF_ASSIGN_OR_RETURN(corev1::Pod stopped, StoppedPodOf(old, blob));
   stopped.mutable_metadata()->mutable_annotations()->erase(kStopAttemptAnnotation);
   std::string manifest;
   api::EncodeJson(stopped, {.kind = "Pod", .api_version = "v1"}, &manifest);
-  const std::vector<StopJournal> earlier = StopJournalsOf(cluster, ref, id);
+  SKIFF_ASSIGN_OR_RETURN(const std::vector<StopJournal> earlier, StopJournalsOf(cluster, ref, id));
   const absl::StatusOr<std::string> patched = cluster.Patch(
       ref, absl::StrCat(R"({"metadata":{"resourceVersion":)",
                         api::JsonString(old.metadata().resource_version()), R"(,"annotations":{")",
@@ -189,8 +191,9 @@ absl::Status ReplaceByStoppedPod(Cluster& cluster, const corev1::Pod& pod,
   const http::Cancellation sleeper;
   for (int i = 0; i < kMostStopAttempts; ++i) {
     // Labels and rules may have changed, or another client may have been faster.
-    SKIFF_ASSIGN_OR_RETURN(const corev1::Pod now, CurrentSandboxPod(cluster, RefOfSandboxPod(pod),
-                                                                    SandboxIdOf(pod.metadata())));
+    SKIFF_ASSIGN_OR_RETURN(
+        const corev1::Pod now,
+        CurrentSandboxPod(cluster, RefOfPod(pod.metadata()), SandboxIdOf(pod.metadata())));
     if (now.metadata().has_deletion_timestamp()) return SandboxEnded("its pod was deleted");
     const std::string files = blob.empty() ? UnrestoredBlobOf(now) : blob;
     if (now.metadata().uid() != pod.metadata().uid() || files.empty()) return absl::OkStatus();
@@ -220,11 +223,12 @@ ReadCallback ReaderOfChanges(SessionStream* changes) {
 }
 
 absl::Status FinishInterruptedStop(Cluster& cluster, const StopJournal& journal) {
-  const ObjectRef ref = RefOfSandboxPod(journal.stopped);
+  const ObjectRef ref = RefOfPod(journal.stopped.metadata());
   const auto now = ReadSandboxPod(cluster, ref);
   if (absl::IsNotFound(now.status())) {
     // A later attempt deletes this journal before it deletes the pod.
-    const auto fresh = StopJournalsOf(cluster, ref, SandboxIdOf(journal.stopped.metadata()));
+    SKIFF_ASSIGN_OR_RETURN(const auto fresh,
+                           StopJournalsOf(cluster, ref, SandboxIdOf(journal.stopped.metadata())));
     const auto is_it = [&](const auto& each) { return each.secret.name == journal.secret.name; };
     if (std::none_of(fresh.begin(), fresh.end(), is_it)) return absl::OkStatus();
     const absl::Status created = cluster.Create(journal.manifest, ref.name_space).status();
@@ -232,7 +236,9 @@ absl::Status FinishInterruptedStop(Cluster& cluster, const StopJournal& journal)
       if (ReadSandboxPod(cluster, ref).ok()) return absl::OkStatus();
       return KeptByJournal(ref.name, journal.secret, created.message());
     }
-  } else if (!now.ok() || SandboxIdOf(now->metadata()) != SandboxIdOf(journal.stopped.metadata()) ||
+  } else if (!now.ok()) {
+    return now.status();
+  } else if (SandboxIdOf(now->metadata()) != SandboxIdOf(journal.stopped.metadata()) ||
              now->metadata().uid() == journal.old_uid) {
     return absl::OkStatus();
   }
@@ -318,8 +324,9 @@ absl::StatusOr<corev1::Pod> ResumeSandbox(Cluster& cluster, const ObjectRef& ref
 
 absl::Status FinishInterruptedStops(Cluster& cluster, const std::string& name_space,
                                     const std::string& name) {
+  SKIFF_ASSIGN_OR_RETURN(const auto journals, ListStopJournals(cluster, name_space));
   absl::Status status;
-  for (const StopJournal& journal : ListStopJournals(cluster, name_space)) {
+  for (const StopJournal& journal : journals) {
     const absl::Status finished = FinishInterruptedStop(cluster, journal);
     if (journal.stopped.metadata().name() == name) status.Update(finished);
   }
@@ -329,7 +336,7 @@ absl::Status FinishInterruptedStops(Cluster& cluster, const std::string& name_sp
 absl::Status DiscardStopJournals(Cluster& cluster, const ObjectRef& ref, const std::string& id) {
   const http::Cancellation sleeper;
   for (const WaitDeadline deadline(kLongestStopGap);; sleeper.Sleep(absl::Milliseconds(50))) {
-    const std::vector<StopJournal> journals = StopJournalsOf(cluster, ref, id);
+    SKIFF_ASSIGN_OR_RETURN(const auto journals, StopJournalsOf(cluster, ref, id));
     if (journals.empty() || deadline.passed()) return DeleteStopJournals(cluster, journals);
   }
 }
