@@ -22,7 +22,7 @@ using skiff::capi::Whole;
 namespace {
 
 JsonValue SandboxInfoJson(const skiff::SandboxInfo& info) {
-  static constexpr const char* kStates[] = {"starting", "running", "stopped", "ended"};
+  static constexpr const char* kStates[] = {"starting", "running", "stopped", "ended", "paused"};
   JsonValue out = JsonValue::Object();
   out.Member("name") = JsonValue::String(info.name);
   out.Member("namespace") = JsonValue::String(info.name_space);
@@ -71,6 +71,10 @@ skiff_code skiff_sandbox_set_lifetime(skiff_sandbox* sandbox, int64_t lifetime_m
 
 skiff_code skiff_sandbox_stop(skiff_sandbox* sandbox, skiff_error** error) {
   return CallWholeSandbox(sandbox, error, [](skiff::Sandbox& box) { return box.Stop(); });
+}
+
+skiff_code skiff_sandbox_pause(skiff_sandbox* sandbox, skiff_error** error) {
+  return CallWholeSandbox(sandbox, error, [](skiff::Sandbox& box) { return box.Pause(); });
 }
 
 skiff_code skiff_sandbox_resume(skiff_sandbox* sandbox, int64_t timeout_ms, skiff_error** error) {

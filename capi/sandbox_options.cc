@@ -22,6 +22,11 @@ bool ReadOptionValue(const api::JsonValue& value, bool* out) {
   return value.type() == api::JsonValue::Type::kBool;
 }
 
+bool ReadOptionValue(const api::JsonValue& value, IdleAction* out) {
+  *out = value.text() == "stop" ? IdleAction::kStop : IdleAction::kPause;
+  return value.text() == "stop" || value.text() == "pause";
+}
+
 template <typename Integer>
 bool ReadOptionValue(const api::JsonValue& value, Integer* out) {
   int64_t number = 0;
@@ -117,6 +122,8 @@ absl::StatusOr<SandboxOptions> ReadSandboxOptions(const char* image, const char*
     if (key == "strict") return ReadOptionValue(value, &out.strict);
     if (key == "lifetimeMs") return ReadOptionValue(value, &out.lifetime);
     if (key == "startTimeoutMs") return ReadOptionValue(value, &out.start_timeout);
+    if (key == "idleTimeoutMs") return ReadOptionValue(value, &out.idle_timeout);
+    if (key == "idleAction") return ReadOptionValue(value, &out.idle_action);
     if (key == "files") return ReadOptionValue(value, &out.files);
     if (key != "podPatch") return false;
     out.pod_patch = value.ToString();

@@ -968,6 +968,7 @@ typedef struct skiff_command skiff_command;
  * workingDir, user, cpu, memory, disk, pids, network, userNamespace, strict, lifetimeMs,
  * startTimeoutMs, podPatch, volumes, secrets, pullSecrets, gpus, gpuResource, and files, an object
  * that maps paths to the JSON of skiff_upload_create. network is as in skiff_sandbox_set_network.
+ * After idleTimeoutMs without a call, idleAction ("pause" or "stop") holds until the next call.
  * `*sandbox` is the caller's, until skiff_sandbox_free. INVALID: an option or the image's name.
  * NOT_FOUND: the image or the namespace. ALREADY_EXISTS: a pod has the name. FORBIDDEN: admission
  * rejects the pod. CONFLICT: the node refused it. TIMEOUT: the message says what it waits for.
@@ -1199,7 +1200,8 @@ SKIFF_API skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbo
 
 /* Lists the sandboxes that match a label selector, which may be NULL. `*json` gets
  * [{"name","namespace","state","detail","image","labels","createdMs"}] and is the caller's; "state"
- * is "starting", "running", "stopped" or "ended". INVALID: the selector. Blocks for one list. */
+ * is "starting", "running", "paused", "stopped" or "ended". INVALID: the selector. Blocks for one
+ * list. */
 SKIFF_API skiff_code skiff_sandbox_list(skiff_cluster* cluster, const char* name_space,
                                         const char* labels, char** json, skiff_error** error);
 
@@ -1213,9 +1215,14 @@ SKIFF_API skiff_code skiff_sandbox_set_lifetime(skiff_sandbox* sandbox, int64_t 
  * stored, and the sandbox goes on running with them. Blocks until they are stored. */
 SKIFF_API skiff_code skiff_sandbox_stop(skiff_sandbox* sandbox, skiff_error** error);
 
-/* Starts a stopped sandbox with its files and a new lifetime; SKIFF_OK also if it runs. TIMEOUT: it
- * is still starting. CONFLICT: it has ended, or cannot start and stays stopped. Blocks for at most
- * `timeout_ms` once the start has been asked for. */
+/* Freezes every process. The memory is kept, and the lifetime goes on. Until the sandbox is
+ * resumed, the calls for commands, files and ports return CONFLICT with the reason "SandboxPaused".
+ * UNSUPPORTED: the node has no cgroups. Blocks until the processes are frozen. */
+SKIFF_API skiff_code skiff_sandbox_pause(skiff_sandbox* sandbox, skiff_error** error);
+
+/* Thaws a paused sandbox, or starts a stopped one with its files and a new lifetime; SKIFF_OK also
+ * if it runs. TIMEOUT: it is still starting. CONFLICT: it has ended, or cannot start and stays
+ * stopped. Blocks for at most `timeout_ms` once the start has been asked for. */
 SKIFF_API skiff_code skiff_sandbox_resume(skiff_sandbox* sandbox, int64_t timeout_ms,
                                           skiff_error** error);
 

@@ -13,6 +13,7 @@
 #include "api/peer_names.h"
 #include "api/pod_isolation.h"
 #include "api/storage.h"
+#include "base/pod_pause.h"
 #include "base/sandbox_changes.h"
 #include "base/sandbox_words.h"
 #include "client/run_data.h"
@@ -129,6 +130,7 @@ constexpr NodeFeature kNodeFeatures[] = {
      HasTrueAnnotation<kExistingHostPathsAnnotation>},
     {"SkiffPeerNames", api::kPeerNames, HasAnyAnnotation<api::kPeerNames>},
     {"SkiffFreshTmpfs", api::kFreshTmpfsAnnotation, HasAnyAnnotation<api::kFreshTmpfsAnnotation>},
+    {"SkiffIdleTimeout", "the idle timeout of a sandbox", HasAnyAnnotation<kIdleTimeoutAnnotation>},
     {kBlobsFeature, "large inputs, uploads and other Jobs' outputs",
      [](const PodWithClaims& subject) { return HasDataInputs(subject.pod.metadata()); }},
     {"SkiffEgress", "egress rules",

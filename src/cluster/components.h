@@ -14,6 +14,7 @@
 #include "harness/harness_components.h"
 #include "operations/admin/admin_component.h"
 #include "operations/backups/backups_component.h"
+#include "operations/idle/idle_stop_component.h"
 #include "operations/manifests/manifests_component.h"
 #include "server/components/api_component.h"
 
@@ -93,6 +94,7 @@ class Components {
   Component& schedule_backups = list.Add(
       {.start = [this] { return backups.StartSchedule(base, plane, nodes, blobs.backup_access()); },
        .interrupt = [this] { backups.StopSchedule(); }});
+  Component& idle_stops = list.Add<operations::IdleStopComponent>(base, plane, owner_);
   Component& auto_advance = list.Add<harness::AutoAdvanceComponent>(base, plane, nodes, harness);
   Component& docker_daemon =
       list.Add<docker::Daemon>(std::bind_front(&Components::DescribeForDocker, this));

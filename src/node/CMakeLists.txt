@@ -1,5 +1,5 @@
 skiff_room(node
-           DIRS config containers csi devices eviction logs plugins pods probes stats status
+           DIRS config containers csi devices eviction logs pause plugins pods probes stats status
                 termination volumes
            DEPS skiff_blobs skiff_network skiff_runtime skiff_client skiff_config skiff_grpc)
 target_compile_definitions(skiff_node PRIVATE SKIFF_VERSION="${PROJECT_VERSION}")

@@ -220,6 +220,7 @@ void Node::AdoptFound() {
           pod->seen_ends = known->second.seen_ends;
         }
       }
+      freezer_.Adopt(state.uid, *pod);
       pods_[state.uid] = pod;
     }
   }
@@ -533,6 +534,7 @@ void Node::Sync(const std::string& uid) {
         (pod->removed && (pod->detached || context_.NetworkOf(*pod->runtime) == nullptr))) {
       CancelTimers(*pod);
       probes_.Forget(uid);
+      freezer_.Forget(uid);
       volumes_.Forget(uid);
       devices_.Forget(uid);
       run_inputs_.Forget(uid);
@@ -561,6 +563,7 @@ void Node::Sync(const std::string& uid) {
     if (!MustReportRunStart(*pod)) return StoreRunOutputs(context_, uid);
     if (!shutdown_.Controls(*pod)) return pod_status_.Write(uid);
   }
+  if (freezer_.Update(uid, *pod, shutdown_.Controls(*pod))) return probes_.Update(uid, *pod);
   if (shutdown_.Controls(*pod)) {
     pod_status_.CancelDelay(*pod);
     return Act(uid, shutdown_.Plan(uid, *pod));
@@ -639,6 +642,7 @@ void Node::Halt() {
   volumes_.Stop();
   if (csi_ != nullptr) csi_->Stop();
   probes_.Stop();
+  freezer_.Stop();
   limitations_.Stop();
   plugins_.Stop();
   device_plugins_.Stop();

@@ -28,6 +28,7 @@
 #include "node/eviction/evictor.h"
 #include "node/logs/log_links.h"
 #include "node/logs/logs.h"
+#include "node/pause/pod_freezer.h"
 #include "node/plugins/plugin_registry.h"
 #include "node/pods/node_context.h"
 #include "node/pods/release_batch.h"
@@ -270,6 +271,7 @@ class Node final : public client::NodeApi, private PodWorkers {
   LimitationReporter limitations_{context_};
   ServiceLookup services_{context_};
   ReleaseBatch releases_{context_};
+  PodFreezer freezer_{context_};
   SpareDisk spare_disk_{options_.state_dir + "/" + kSpareDiskFile};
 
   CountedPool pool_{this, /*own_threads=*/0};

@@ -94,6 +94,9 @@ void Node::OpenProcess(const std::string& pod_namespace, const std::string& pod_
       return ExportContainer(pod_namespace, pod_name, *name, kExportChanges, reply_on,
                              InSessionFrames(std::move(sink)), std::move(started));
     }
+    absl::Status allowed = freezer_.CheckExec(pod->object->meta().uid(), *name, request.command);
+    if (!allowed.ok()) return Refuse(reply_on, std::move(started), std::move(allowed));
+    freezer_.NoteCall(pod->object->meta().uid());
     OpenStream(reply_on, std::move(started),
                [runtime = pod->runtime, uid = pod->object->meta().uid(), name = *name,
                 request = std::move(request), reply_on,

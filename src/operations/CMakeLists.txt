@@ -1,1 +1,1 @@
-skiff_room(operations DIRS admin backups manifests recovery DEPS skiff_blobs skiff_server)
+skiff_room(operations DIRS admin backups idle manifests recovery DEPS skiff_blobs skiff_server)

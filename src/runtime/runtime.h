@@ -265,6 +265,10 @@ inline absl::Status NoTarget(const std::string& target) {
 // Lists the probes and hooks of a simulated pod that fail: see fake/fake_runtime.h.
 inline constexpr char kFailAnnotation[] = "fake.skiff.dev/fail";
 
+// What FreezeContainer does. The last two spare a sandbox's first process, which keeps its
+// lifetime.
+enum class Freeze { kThaw, kAll, kSandbox, kIdleSandbox };
+
 // Something about this pod changed: read its State.
 using PodChanged = std::function<void(const std::string& pod_uid)>;
 
@@ -340,6 +344,20 @@ class Runtime {
 
   // SIGKILL to all processes of the container, through its cgroup.
   virtual absl::Status KillContainer(const std::string& pod_uid, const std::string& container) = 0;
+
+  // Freezes or thaws a running container, and waits for that. A failure leaves it thawed. kAborted:
+  // it was to be frozen for being idle, and has a session. kUnimplemented: there is no freezer.
+  virtual absl::Status FreezeContainer(const std::string& /*pod_uid*/,
+                                       const ContainerState& /*container*/, Freeze /*how*/) {
+    return absl::UnimplementedError("this runtime does not freeze containers");
+  }
+  virtual bool IsFrozen(const std::string& /*pod_uid*/, const ContainerState& /*container*/) {
+    return false;
+  }
+  // Whether a sandbox session of the container has served a client since the last call.
+  virtual bool HadSessions(const std::string& /*pod_uid*/, const ContainerState& /*container*/) {
+    return false;
+  }
 
   // Whether running containers can be given other resources.
   virtual bool CanResize() const { return false; }

@@ -47,6 +47,10 @@ static void check_life_cycle(skiff_cluster* cluster, skiff_sandbox* box) {
   skiff_forward* forward = NULL;
   uint16_t port = 0;
   OK(skiff_sandbox_set_lifetime(box, -1, &error));
+  OK(skiff_sandbox_pause(box, &error));
+  OK(skiff_sandbox_list(cluster, NULL, NULL, &json, &error));
+  expect_text(json, "\"state\":\"paused\"");
+  FAILS(SKIFF_CONFLICT, "paused", skiff_sandbox_stat(box, "/", NULL, &json, &error));
   OK(skiff_sandbox_stop(box, &error));
   FAILS(SKIFF_CONFLICT, "stopped", skiff_sandbox_usage(box, &json, &error));
   OK(skiff_sandbox_list(cluster, NULL, NULL, &json, &error));

@@ -15,6 +15,7 @@ def check_sandbox_commands(guest):
     with server(guest) as cluster:
         run_step(cluster, "commands")
         run_step(cluster, "ports")
+        run_step(cluster, "pause")
 
 
 def check_sandbox_sessions(guest):
@@ -39,5 +40,6 @@ def check_sandbox_reboot(guest):
 
 def check_sandbox_rootless(guest):
     with in_delegated_scope(guest) as cluster:
+        run_step(cluster, "pause_without_root")
         run_step(cluster, "stop_without_root")
         run_step(cluster, "resume")

@@ -51,6 +51,28 @@ def step_sessions(cluster):
         equal("out of memory" in python.run("b'x' * (1 << 29)").error.message, True)
 
 
+def step_pause(cluster, **options):
+    def state():
+        return [each.state for each in cluster.sandboxes()]
+
+    with cluster.sandbox(IMAGE, idle_timeout=5, **options) as box:
+        box.start("while :; do :; done", background=True).close()
+        box.pause()
+        used = box.usage().cpu_seconds
+        time.sleep(1)
+        equal(box.usage().cpu_seconds, used)
+        box.resume()
+        deadline = time.monotonic() + SOON
+        while state() != ["paused"] and time.monotonic() < deadline:
+            time.sleep(0.5)
+        equal(state(), ["paused"])
+        equal(box.usage().cpu_seconds > used, True)
+
+
+def step_pause_without_root(cluster):
+    step_pause(cluster, strict=False)
+
+
 def step_ports(cluster):
     with cluster.sandbox(IMAGE) as box:
         box.write_file("/site/index.html", "page")

@@ -63,4 +63,4 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "SkiffError", "InvalidError", "NotFoundError", "AlreadyExistsError", "ConflictError",
            "ForbiddenError", "UnavailableError", "TimeoutError", "ExhaustedError", "ExpiredError",
            "DataLossError", "UnsupportedError", "InternalError", "ImageBuildError",
-           "SandboxEndedError", "SandboxStoppedError", "SessionLostError"]
+           "SandboxEndedError", "SandboxPausedError", "SandboxStoppedError", "SessionLostError"]

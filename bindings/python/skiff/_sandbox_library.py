@@ -52,6 +52,7 @@ _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_list": (_V, _S, _S, _PV),
     "sandbox_set_lifetime": (_V, _L),
     "sandbox_stop": (_V,),
+    "sandbox_pause": (_V,),
     "sandbox_terminate": (_V,),
     "sandbox_resume": (_V, _L),
     "sandbox_usage": (_V, _PV),
@@ -88,7 +89,7 @@ for _name, (_result, *_arguments) in {
 
 _BY_REASON: dict[str, type[errors.SkiffError]] = {
     "SandboxEnded": errors.SandboxEndedError, "SandboxStopped": errors.SandboxStoppedError,
-    "SessionLost": errors.SessionLostError}
+    "SandboxPaused": errors.SandboxPausedError, "SessionLost": errors.SessionLostError}
 
 
 @functools.cache

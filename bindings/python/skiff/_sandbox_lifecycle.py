@@ -53,6 +53,8 @@ class SandboxOptions(TypedDict, total=False):
     pull_secrets: Sequence[str]
     gpus: int
     gpu_resource: str
+    idle_timeout: float | None
+    idle_action: str
 
 
 def id_of(pod: Object) -> str:
@@ -61,7 +63,7 @@ def id_of(pod: Object) -> str:
     return str(meta.get("annotations", {}).get("skiff.dev/sandbox-id", meta["uid"]))
 
 
-def _names(names: Sequence[str] | None) -> list[str]:
+def names_of(names: Sequence[str] | None) -> list[str]:
     return [names] if isinstance(names, str) else list(names or ())
 
 
@@ -87,8 +89,9 @@ def encode(client: Client, given: SandboxOptions, namespace: str | None = None) 
         network=None if network is None else network_json(network),
         userNamespace=given.get("user_namespace"),
         volumes={str(path): str(source) for path, source in (given.get("volumes") or {}).items()},
-        secrets=_names(given.get("secrets")), pullSecrets=_names(given.get("pull_secrets")),
+        secrets=names_of(given.get("secrets")), pullSecrets=names_of(given.get("pull_secrets")),
         gpus=given.get("gpus"), gpuResource=given.get("gpu_resource"),
+        idleTimeoutMs=milliseconds(given.get("idle_timeout")), idleAction=given.get("idle_action"),
         strict=given.get("strict"), podPatch=given.get("pod_patch"),
         files=_uploads(client, given.get("files") or {}), namespace=namespace,
         lifetimeMs=milliseconds(given["lifetime"]) if "lifetime" in given else None,

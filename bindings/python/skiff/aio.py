@@ -332,13 +332,15 @@ class Client(_Opened):
                 files: Mapping[str, UploadInfo] | None = None,
                 volumes: Mapping[str, str | os.PathLike[str]] | None = None,
                 secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (), gpus: int = 0,
-                gpu_resource: str = "nvidia.com/gpu") -> OpeningSandbox:
+                gpu_resource: str = "nvidia.com/gpu", idle_timeout: float | None = None,
+                idle_action: str = "pause") -> OpeningSandbox:
         given = SandboxOptions(
             name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
             pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
-            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource,
+            idle_timeout=idle_timeout, idle_action=idle_action)
         return OpeningSandbox(self.sync, self._io, functools.partial(
             _sandbox_lifecycle.create, self.sync, self._io, image, given))
 
@@ -354,13 +356,16 @@ class Client(_Opened):
                      files: Mapping[str, UploadInfo] | None = None,
                      volumes: Mapping[str, str | os.PathLike[str]] | None = None,
                      secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (),
-                     gpus: int = 0, gpu_resource: str = "nvidia.com/gpu") -> Opening[SandboxPool]:
+                     gpus: int = 0, gpu_resource: str = "nvidia.com/gpu",
+                     idle_timeout: float | None = None,
+                     idle_action: str = "pause") -> Opening[SandboxPool]:
         given = SandboxOptions(
             namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
             pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
-            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource,
+            idle_timeout=idle_timeout, idle_action=idle_action)
 
         async def open_pool() -> SandboxPool:
             reference = await _image_builds.reference_of(self.sync, self._io, image, namespace)

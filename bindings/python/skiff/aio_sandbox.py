@@ -126,6 +126,9 @@ class Sandbox:
         finally:
             own.shutdown(wait=False)
 
+    async def pause(self) -> None:
+        await self._call(self.sync.pause)
+
     async def resume(self, timeout: float | None = START_TIMEOUT) -> None:
         await self.sync._resume(self._io, Deadline(timeout))
 

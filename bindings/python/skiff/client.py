@@ -310,18 +310,22 @@ class Client(Backend):
                 files: Mapping[str, UploadInfo] | None = None,
                 volumes: Mapping[str, str | os.PathLike[str]] | None = None,
                 secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (), gpus: int = 0,
-                gpu_resource: str = "nvidia.com/gpu") -> Sandbox:
+                gpu_resource: str = "nvidia.com/gpu", idle_timeout: float | None = None,
+                idle_action: str = "pause") -> Sandbox:
         """Creates a pod for untrusted code, and waits until it runs. It ends with `terminate`, or
         by itself after `lifetime` seconds. Memory and disk are limited to 1Gi unless they are
         given. With `strict` it does not start where the host cannot enforce all of this.
         `files` maps paths to uploads, of which the sandbox may change its own copy.
-        `network`, `volumes`, `secrets`, `pull_secrets` and `gpus` are as in `run`."""
+        `network`, `volumes`, `secrets`, `pull_secrets` and `gpus` are as in `run`.
+        After `idle_timeout` seconds without a call it is paused, or stopped if `idle_action` is
+        "stop", and the next call resumes it."""
         given = SandboxOptions(
             name=name, namespace=namespace, env=env, working_dir=working_dir, user=user, cpu=cpu,
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
             pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
-            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource,
+            idle_timeout=idle_timeout, idle_action=idle_action)
         return self._open_sandbox(complete(_sandbox_lifecycle.create(self, IO(), image, given)))
 
     def sandbox_pool(self, image: str | Image, size: int = 4, *, max_idle: float = MAX_IDLE,
@@ -336,7 +340,9 @@ class Client(Backend):
                      files: Mapping[str, UploadInfo] | None = None,
                      volumes: Mapping[str, str | os.PathLike[str]] | None = None,
                      secrets: Sequence[str] = (), pull_secrets: Sequence[str] = (),
-                     gpus: int = 0, gpu_resource: str = "nvidia.com/gpu") -> SandboxPool:
+                     gpus: int = 0, gpu_resource: str = "nvidia.com/gpu",
+                     idle_timeout: float | None = None,
+                     idle_action: str = "pause") -> SandboxPool:
         """Begins to keep `size` sandboxes started, for SandboxPool.acquire. One that has waited for
         `max_idle` seconds is replaced. The other options are those of `sandbox`."""
         given = SandboxOptions(
@@ -344,7 +350,8 @@ class Client(Backend):
             memory=memory, disk=disk, pids=pids, network=network, user_namespace=user_namespace,
             strict=strict, lifetime=lifetime, start_timeout=start_timeout, labels=labels,
             pod_patch=pod_patch, files=files, volumes=volumes, secrets=secrets,
-            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource)
+            pull_secrets=pull_secrets, gpus=gpus, gpu_resource=gpu_resource,
+            idle_timeout=idle_timeout, idle_action=idle_action)
         image = complete(_image_builds.reference_of(self, IO(), image, namespace))
         return SandboxPool(self, image, size, max_idle, given)
 

@@ -41,7 +41,7 @@ def _make_classes() -> dict[int, type[SkiffError]]:
 BY_CODE = _make_classes()
 globals().update({cls.__name__: cls for cls in BY_CODE.values()})
 __all__ = ["SkiffError", *(cls.__name__ for cls in BY_CODE.values()), "ImageBuildError",
-           "SandboxEndedError", "SandboxStoppedError", "SessionLostError"]
+           "SandboxEndedError", "SandboxPausedError", "SandboxStoppedError", "SessionLostError"]
 
 
 class ImageBuildError(globals()["ConflictError"]):
@@ -50,6 +50,10 @@ class ImageBuildError(globals()["ConflictError"]):
 
 class SandboxEndedError(globals()["ConflictError"]):
     """The sandbox has ended, with its files and commands. The message says why."""
+
+
+class SandboxPausedError(globals()["ConflictError"]):
+    """The sandbox is paused, and has its memory. Its `resume` thaws it."""
 
 
 class SandboxStoppedError(globals()["ConflictError"]):

@@ -103,9 +103,15 @@ class Sandbox:
         keeps its name and labels until it is terminated. May be repeated."""
         self._handle.call(lib.skiff_sandbox_stop)
 
+    def pause(self) -> None:
+        """Freezes every process until `resume`. The memory is kept, and the lifetime goes on.
+        Meanwhile commands, files and ports raise SandboxPausedError. May be repeated."""
+        self._handle.call(lib.skiff_sandbox_pause)
+
     def resume(self, timeout: float | None = START_TIMEOUT) -> None:
-        """Starts a stopped sandbox with its files and a new lifetime, and waits until it runs. It
-        does nothing to one that runs. One that cannot start stays stopped."""
+        """Thaws a paused sandbox, or starts a stopped one with its files and a new lifetime, and
+        waits until it runs. It does nothing to one that runs. One that cannot start stays
+        stopped."""
         complete(self._resume(IO(), Deadline(timeout)))
 
     async def _resume(self, pool: IO, deadline: Deadline) -> None:

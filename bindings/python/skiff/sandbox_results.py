@@ -82,7 +82,7 @@ class CellResult:
 class SandboxInfo:
     name: str
     namespace: str
-    state: Literal["starting", "running", "stopped", "ended"]
+    state: Literal["starting", "running", "paused", "stopped", "ended"]
     detail: str  # What a starting sandbox waits for, or why one has ended.
     image: str
     labels: dict[str, str]

@@ -57,6 +57,13 @@ struct ResizeMemory {
   std::string told;  // What the last event about it said, and of which generation: "Started 2".
 };
 
+// What the condition kPausedCondition is to say.
+struct PauseReport {
+  bool frozen = false;
+  std::string reason;
+  std::string message;
+};
+
 // What the node remembers of a pod between plans.
 struct PodMemory {
   std::map<std::string, StartFailure> failures;  // By container.
@@ -86,6 +93,8 @@ struct PodMemory {
   // What the pod asks for and the host cannot provide, a line each. Nothing until it is checked.
   std::optional<std::string> unmet_requests;
   int64_t signal_serial = 0;  // Of the last api::SignalRequest that was handled.
+  std::optional<PauseReport> pause;  // Nothing for a pod that has never been asked to pause.
+  bool suspends_probes = false;
 };
 
 // The pod asks for other images than it did: what became of the old ones says nothing of these, and

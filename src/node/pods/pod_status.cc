@@ -10,6 +10,7 @@
 #include "api/host_limitations.h"
 #include "api/on_demand.h"
 #include "api/time.h"
+#include "base/pod_pause.h"
 #include "node/pods/on_demand.h"
 #include "node/pods/pod_addresses.h"
 #include "node/pods/pod_refusal.h"
@@ -392,6 +393,10 @@ void SetConditions(const corev1::Pod& pod, const StatusInputs& inputs,
   SetCondition(pod, "ContainersReady", ready, why, message, inputs.now, out);
   SetCondition(pod, "PodScheduled", true, "", "", inputs.now, out);
   if (!over) SetResizeCondition(pod, inputs, out);
+  if (const std::optional<PauseReport>& pause = inputs.memory->pause) {
+    SetCondition(pod, kPausedCondition, pause->frozen, "", pause->message, inputs.now, out);
+    out->mutable_conditions()->rbegin()->set_reason(pause->reason);
+  }
   const std::optional<std::string>& unmet = inputs.memory->unmet_requests;
   if (unmet && !unmet->empty()) {
     SetCondition(pod, api::kHostLimitationCondition, true, "", "", inputs.now, out);

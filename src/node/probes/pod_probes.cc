@@ -52,7 +52,7 @@ void PodProbes::Probe(const std::string& uid, PodRecord& pod, const corev1::Cont
   if (const auto known = probers_.find(uid); known != probers_.end()) {
     std::erase_if(known->second, [&](const auto& entry) {
       return absl::StartsWith(entry.first, name + "#") &&
-             (!absl::StartsWith(entry.first, prefix) ||
+             (!absl::StartsWith(entry.first, prefix) || pod.memory.suspends_probes ||
               (ends && entry.first != prefix + "readiness"));
     });
   }
@@ -75,7 +75,7 @@ void PodProbes::Probe(const std::string& uid, PodRecord& pod, const corev1::Cont
     pod.ready.erase(name);
   }
   if (container.has_startup_probe()) pod.memory.started.emplace(name, known && said->started());
-  if (ends || pod.memory.post_start.contains(name)) return;
+  if (ends || pod.memory.suspends_probes || pod.memory.post_start.contains(name)) return;
   if (container.has_startup_probe() && !pod.memory.started[name]) {
     return StartProber(uid, pod, prefix + "startup", ProbeKind::kStartup, container.startup_probe(),
                        container);

@@ -89,6 +89,10 @@ class SandboxRuntime final : public Runtime {
   absl::Status SetPodDeadline(const std::string& pod_uid, absl::Time deadline) override {
     return OrderDeadline(Dir(pod_uid), deadline);
   }
+  absl::Status FreezeContainer(const std::string& pod_uid, const ContainerState& container,
+                               Freeze how) override;
+  bool IsFrozen(const std::string& pod_uid, const ContainerState& container) override;
+  bool HadSessions(const std::string& pod_uid, const ContainerState& container) override;
   bool CanResize() const override { return true; }
   absl::Status ResizeContainer(const std::string& pod_uid, const std::string& container,
                                const Resources& resources) override;

@@ -4,6 +4,7 @@
 
 #include <atomic>
 
+#include "absl/strings/match.h"
 #include "api/codec.h"
 #include "base/close_on_fork.h"
 #include "base/fork_safety.h"
@@ -13,8 +14,10 @@
 #include "sdk/egress/egress_calls.h"
 #include "sdk/ports/loopback_forward.h"
 #include "sdk/ports/sandbox_ports.h"
+#include "sdk/sandboxes/idle_wake.h"
 #include "sdk/sandboxes/plain_files.h"
 #include "sdk/sandboxes/sandbox_control.h"
+#include "sdk/sandboxes/sandbox_pause.h"
 #include "sdk/sandboxes/sandbox_stop.h"
 #include "sdk/sandboxes/session_command.h"
 #include "sdk/sandboxes/session_files.h"
@@ -33,6 +36,7 @@ struct SandboxIdentity {
   std::string name_space;
   std::string id;  // See SandboxIdOf.
   std::shared_ptr<SandboxLink> link;
+  bool has_idle_timeout = false;
 
   // A sandbox that is being stopped has no pod for a moment, and must not be taken for ended.
   absl::StatusOr<corev1::Pod> GetPodAcrossStop() const {
@@ -40,8 +44,9 @@ struct SandboxIdentity {
     if (!absl::IsNotFound(pod.status())) return pod;
     const absl::Status asked = link->WithCluster(
         [this](Cluster& cluster) { return FinishInterruptedStops(cluster, name_space, name); });
-    if (absl::IsFailedPrecondition(asked)) return asked;
-    return asked.ok() ? link->GetPod() : pod;
+    if (absl::IsUnimplemented(asked)) return pod;  // The handle has no cluster.
+    SKIFF_RETURN_IF_ERROR(asked);
+    return link->GetPod();
   }
 
   // Returns why the sandbox has ended, or else `failure`. A session ends before the kubelet has
@@ -76,12 +81,22 @@ struct SandboxIdentity {
 
   ObjectRef ref() const { return {"pods", name_space, name}; }
 
+  // Turns a socket that was just opened into the session of a call.
+  absl::StatusOr<SessionStream> BeginCall(absl::StatusOr<UniqueFd> socket) const {
+    if (has_idle_timeout) {
+      auto stream = WakeIdleSandbox(*link, ref(), id, std::move(socket));
+      if (ReasonOfSandboxError(stream.status()) != "SandboxPaused") {
+        const bool is_named = stream.ok() || absl::StrContains(stream.status().message(), name);
+        return is_named ? std::move(stream) : Explain(stream.status());
+      }
+      socket = link->OpenSession();  // A user has paused it, and the shim serves some requests.
+    }
+    if (!socket.ok()) return Diagnose(socket.status());
+    return SessionStream(*std::move(socket));
+  }
+
   ShimAccess Shim() const {
-    return {[self = *this]() -> absl::StatusOr<SessionStream> {
-              absl::StatusOr<UniqueFd> socket = self.link->OpenSession();
-              if (!socket.ok()) return self.Diagnose(socket.status());
-              return SessionStream(*std::move(socket));
-            },
+    return {[self = *this] { return self.BeginCall(self.link->OpenSession()); },
             [self = *this](absl::Status status) { return self.Explain(std::move(status)); }};
   }
 };
@@ -290,25 +305,52 @@ class PodSandbox final : public Sandbox {
 
   absl::Status Stop() override {
     return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
-      const auto current = [&] {
-        return CurrentSandboxPod(cluster, identity_.ref(), identity_.id);
-      };
-      SKIFF_ASSIGN_OR_RETURN(corev1::Pod pod, current());
+      SKIFF_ASSIGN_OR_RETURN(corev1::Pod pod, CurrentPod(cluster));
       if (!HasStoppedGate(pod) && !UnrestoredBlobOf(pod).empty()) {
         SKIFF_RETURN_IF_ERROR(identity_.Explain(UndoResume(cluster, pod)));
-        SKIFF_ASSIGN_OR_RETURN(pod, current());
+        SKIFF_ASSIGN_OR_RETURN(pod, CurrentPod(cluster));
       }
-      if (IsStoppedSandbox(pod)) return absl::OkStatus();
-      SKIFF_RETURN_IF_ERROR(StateOfSandbox(pod));
-      identity_.link->Follow(pod);
-      const absl::Status status = StopRunning(cluster, pod);
+      if (!IsStoppedSandbox(pod)) SKIFF_RETURN_IF_ERROR(StateOfSandbox(pod));
+      // An idle stop may replace the pod at this moment, so the mark is checked again below.
+      MarkStoppedByUser(cluster, pod, true).IgnoreError();
+      absl::Status status;
+      if (!IsStoppedSandbox(pod)) status = StopRunning(cluster, pod, /*only_if_idle=*/false);
       // Another handle may have been faster.
-      return ReasonOfSandboxError(status) == "SandboxStopped" ? absl::OkStatus() : status;
+      if (ReasonOfSandboxError(status) == "SandboxStopped") status = absl::OkStatus();
+      if (!identity_.has_idle_timeout) return status;
+      const absl::StatusOr<corev1::Pod> now = CurrentPod(cluster);
+      status.Update(now.ok() ? MarkStoppedByUser(cluster, *now, status.ok()) : now.status());
+      return status;
+    });
+  }
+
+  absl::Status StopIfIdle() {
+    return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
+      SKIFF_ASSIGN_OR_RETURN(const corev1::Pod pod, CurrentPod(cluster));
+      if (!IsPausedForIdling(pod)) return absl::OkStatus();
+      const absl::Status status = StopRunning(cluster, pod, /*only_if_idle=*/true);
+      return ReasonOfSandboxError(status) == "ECANCELED" ? absl::OkStatus() : status;
+    });
+  }
+
+  absl::Status Pause() override {
+    const std::string action = "cannot pause sandbox " + identity_.name;
+    if (identity_.link->IsPlain()) {
+      return absl::UnimplementedError(action + ": this cluster is not Skiff");
+    }
+    SKIFF_RETURN_IF_ERROR(WakeIfIdle());
+    return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
+      SKIFF_ASSIGN_OR_RETURN(const corev1::Pod pod, CurrentPod(cluster));
+      SKIFF_RETURN_IF_ERROR(StateOfSandbox(pod));
+      return Annotate(PauseSandboxPod(cluster, pod), action);
     });
   }
 
   absl::Status Resume(absl::Duration timeout) override {
     return identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
+      SKIFF_ASSIGN_OR_RETURN(const corev1::Pod before, CurrentPod(cluster));
+      SKIFF_RETURN_IF_ERROR(
+          Annotate(UnpauseSandboxPod(cluster, before), "cannot resume sandbox " + identity_.name));
       SKIFF_ASSIGN_OR_RETURN(const corev1::Pod pod,
                              ResumeSandbox(cluster, identity_.ref(), identity_.id, timeout));
       identity_.link->Follow(pod);
@@ -317,6 +359,7 @@ class PodSandbox final : public Sandbox {
   }
 
   absl::Status SetNetwork(const Egress& egress) override {
+    SKIFF_RETURN_IF_ERROR(WakeIfIdle());
     return WithPod([&](Objects& objects, const api::Object& pod) -> absl::Status {
       SKIFF_RETURN_IF_ERROR(StateOfSandbox(pod.As<corev1::Pod>()));
       return identity_.Explain(SetEgress(objects, pod, egress));
@@ -324,6 +367,7 @@ class PodSandbox final : public Sandbox {
   }
 
   absl::StatusOr<Refusals> ListRefusals() override {
+    SKIFF_RETURN_IF_ERROR(WakeIfIdle());
     Refusals refusals;
     SKIFF_RETURN_IF_ERROR(WithPod([&](Objects& objects, const api::Object& pod) -> absl::Status {
       if (IsStoppedSandbox(pod.As<corev1::Pod>())) return StateOfSandbox(pod.As<corev1::Pod>());
@@ -335,7 +379,8 @@ class PodSandbox final : public Sandbox {
 
   absl::StatusOr<std::string> Snapshot(const std::string& name) override {
     // This fails if the sandbox has ended; its name may be another's by now.
-    SKIFF_RETURN_IF_ERROR(Stat("/", {}).status());
+    const absl::Status reached = Stat("/", {}).status();
+    if (ReasonOfSandboxError(reached) != "SandboxPaused") SKIFF_RETURN_IF_ERROR(reached);
     return identity_.link->SaveImage(name);
   }
 
@@ -359,9 +404,8 @@ class PodSandbox final : public Sandbox {
 
   template <typename Call>
   std::invoke_result_t<Call, SessionStream> InSession(Call call) {
-    absl::StatusOr<UniqueFd> socket = OpenShimSession();
-    if (!socket.ok()) return identity_.Diagnose(socket.status());
-    auto result = call(SessionStream(*std::move(socket)));
+    SKIFF_ASSIGN_OR_RETURN(SessionStream stream, identity_.BeginCall(OpenShimSession()));
+    auto result = call(std::move(stream));
     if (!result.ok()) return identity_.Explain(StatusIn(result));
     return result;
   }
@@ -386,6 +430,15 @@ class PodSandbox final : public Sandbox {
     });
   }
 
+  absl::StatusOr<corev1::Pod> CurrentPod(Cluster& cluster) const {
+    return CurrentSandboxPod(cluster, identity_.ref(), identity_.id);
+  }
+
+  // For the calls that need no session, and that a paused sandbox allows.
+  absl::Status WakeIfIdle() const {
+    return identity_.has_idle_timeout ? identity_.Shim().open().status() : absl::OkStatus();
+  }
+
   // Returns true if it cannot tell.
   bool Exists(Cluster& cluster, const corev1::Pod& pod) const {
     const absl::StatusOr<std::string> json = cluster.Get(identity_.ref());
@@ -395,7 +448,8 @@ class PodSandbox final : public Sandbox {
   }
 
   // What can be checked comes before the processes are killed.
-  absl::Status StopRunning(Cluster& cluster, const corev1::Pod& pod) {
+  absl::Status StopRunning(Cluster& cluster, const corev1::Pod& pod, bool only_if_idle) {
+    identity_.link->Follow(pod);
     const std::string action = "cannot stop sandbox " + identity_.name;
     if (identity_.link->IsPlain()) {
       return absl::UnimplementedError(action + ": this cluster is not Skiff");
@@ -405,10 +459,11 @@ class PodSandbox final : public Sandbox {
     SKIFF_RETURN_IF_ERROR(Annotate(access->Blobs().status(), action));
     SKIFF_RETURN_IF_ERROR(Annotate(cluster.ListUploads(identity_.name_space).status(), action));
     SKIFF_RETURN_IF_ERROR(Annotate(CheckStoppedPodIsAdmitted(cluster, pod), action));
-    const ShimAccess shim = identity_.Shim();
-    SKIFF_ASSIGN_OR_RETURN(SessionStream halt, shim.open());
+    absl::StatusOr<UniqueFd> socket = identity_.link->OpenSession();
+    if (!socket.ok()) return identity_.Diagnose(socket.status());
+    SessionStream halt(*std::move(socket));
     MarkForFork(halt.fd(), OnFork::kReplace);
-    if (const absl::Status halted = HaltSandbox(halt); !halted.ok()) {
+    if (const absl::Status halted = HaltSandbox(halt, only_if_idle); !halted.ok()) {
       // The container may be ending because another client has stopped the sandbox.
       const bool is_explained = IsSessionBroken(halted) || Exists(cluster, pod);
       return is_explained ? identity_.Explain(halted) : identity_.Diagnose(halted);
@@ -448,10 +503,12 @@ void GiveSessionTo(Sandbox& sandbox, UniqueFd session) {
   static_cast<PodSandbox&>(sandbox).KeepSession(std::move(session));
 }
 
+absl::Status StopIfIdle(Sandbox& sandbox) { return static_cast<PodSandbox&>(sandbox).StopIfIdle(); }
+
 std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<SandboxLink> link) {
   return std::make_unique<PodSandbox>(
       SandboxIdentity{pod.metadata().name(), pod.metadata().namespace_(),
-                      SandboxIdOf(pod.metadata()), std::move(link)});
+                      SandboxIdOf(pod.metadata()), std::move(link), HasIdleTimeout(pod)});
 }
 
 }  // namespace skiff::sdk

@@ -50,6 +50,8 @@ std::unique_ptr<Sandbox> MakePodSandbox(const corev1::Pod& pod, std::shared_ptr<
 // For a result of MakePodSandbox: opens a session, and gives it an open one for its next call.
 absl::StatusOr<UniqueFd> OpenSessionOf(Sandbox& sandbox);
 void GiveSessionTo(Sandbox& sandbox, UniqueFd session);
+// For the same: stops the sandbox if it is still paused for being idle, and else does nothing.
+absl::Status StopIfIdle(Sandbox& sandbox);
 
 // Waits while the sandbox is starting, and returns its pod once it runs or if it is stopped.
 // `cluster` has the caller's rights, and `objects` ends the wait when the cluster closes.

@@ -53,8 +53,14 @@ absl::StatusOr<SandboxUsage> ReadSandboxUsage(SessionStream& stream) {
   return usage;
 }
 
-absl::Status HaltSandbox(SessionStream& stream) {
-  return AskShim(stream, SessionRequest("halt"), "stop").status();
+absl::Status HaltSandbox(SessionStream& stream, bool only_if_paused) {
+  SessionRequest request("halt");
+  if (only_if_paused) request.Add("mode", "paused");
+  return AskShim(stream, request, "stop").status();
+}
+
+absl::Status ConfirmSandboxIsAwake(SessionStream& stream) {
+  return AskShim(stream, SessionRequest("awake"), "wake it").status();
 }
 
 absl::Status CheckSandboxIsHalted(const SessionStream& stream) {

@@ -13,6 +13,7 @@
 #include "api/patch.h"
 #include "api/pod_isolation.h"
 #include "api/time.h"
+#include "base/pod_pause.h"
 #include "base/sandbox_changes.h"
 #include "base/sandbox_marks.h"
 #include "base/sandbox_words.h"
@@ -22,6 +23,7 @@
 #include "sdk/files/uploads.h"
 #include "sdk/jobs/run_plan.h"
 #include "sdk/sandboxes/plain_session.h"
+#include "sdk/sandboxes/sandbox_pause.h"
 #include "sdk/sandboxes/stopped_pod.h"
 #include "sdk/shim/session_stream.h"
 
@@ -54,6 +56,20 @@ absl::Status CheckSandboxOptions(const SandboxOptions& options, bool portable) {
         "its PIDs; enforce those by a NetworkPolicy and the kubelet's podPidsLimit, and turn "
         "`strict` off");
   }
+  return absl::OkStatus();
+}
+
+absl::Status SetSandboxIdleTimeout(const SandboxOptions& options, bool portable,
+                                   metav1::ObjectMeta* meta) {
+  if (options.idle_timeout >= absl::Seconds(INT32_MAX)) return absl::OkStatus();
+  if (options.idle_timeout <= absl::ZeroDuration()) {
+    return absl::InvalidArgumentError("the idle timeout must be above 0");
+  }
+  if (portable) return absl::UnimplementedError("this cluster is not Skiff, and pauses no pods");
+  (*meta->mutable_annotations())[kIdleTimeoutAnnotation] =
+      absl::StrCat(WholeSeconds(options.idle_timeout));
+  if (options.idle_action == IdleAction::kStop)
+    (*meta->mutable_labels())[kIdleActionLabel] = "stop";
   return absl::OkStatus();
 }
 
@@ -161,6 +177,7 @@ absl::StatusOr<std::string> BuildSandboxManifest(const SandboxOptions& options, 
   meta->mutable_labels()->insert(options.labels.begin(), options.labels.end());
   (*meta->mutable_labels())[kSandboxLabel] = "true";
   SKIFF_RETURN_IF_ERROR(SetSandboxFiles(options, portable, meta));
+  SKIFF_RETURN_IF_ERROR(SetSandboxIdleTimeout(options, portable, meta));
   corev1::PodSpec* spec = pod.mutable_spec();
   if (!portable) {
     SKIFF_RETURN_IF_ERROR(
@@ -257,6 +274,11 @@ SandboxInfo InfoOfSandbox(const corev1::Pod& pod) {
   info.image = api::PodAnnotation(pod, kSandboxImageAnnotation);
   if (info.image.empty()) info.image = pod.spec().containers(0).image();
   const absl::Status state = StateOfSandbox(pod);
+  if (state.ok() && IsPausedPod(pod)) {
+    info.state = SandboxInfo::State::kPaused;
+    if (IsPausedForIdling(pod)) info.detail = "it is idle, and the next call resumes it";
+    return info;
+  }
   if (state.ok() || IsStoppedSandbox(pod)) {
     info.state = state.ok() ? SandboxInfo::State::kRunning : SandboxInfo::State::kStopped;
     if (!HasStoppedGate(pod)) info.detail = std::string(state.message());

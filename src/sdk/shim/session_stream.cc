@@ -54,6 +54,8 @@ absl::Status ErrorOfFailureFrame(absl::string_view payload) {
       absl::StrSplit(payload, absl::MaxSplits(' ', 1));
   int error_number = 0;
   if (!absl::SimpleAtoi(parts.first, &error_number)) return SessionBroken("malformed response");
+  if (error_number == kFailurePaused) return SandboxPaused();
+  if (error_number == kFailureHalted) return AbortedBecause("SandboxStopped", parts.second);
   return error_number == 0 ? SessionBroken(parts.second) : SandboxErrno(error_number, parts.second);
 }
 
@@ -102,6 +104,8 @@ absl::Status AbortedBecause(const std::string& reason, const std::string& messag
       [&](absl::string_view url, const absl::Cord& payload) { out.SetPayload(url, payload); });
   return out;
 }
+
+absl::Status SandboxPaused() { return AbortedBecause("SandboxPaused", "it is paused: resume it"); }
 
 std::string ReasonOfSandboxError(const absl::Status& status) {
   return status.ok() ? "" : api::ToMetaStatus(status).reason();

@@ -28,6 +28,7 @@ absl::Status SandboxErrno(int error_number, const std::string& message);
 
 // Returns kAborted with that Kubernetes reason.
 absl::Status AbortedBecause(const std::string& reason, const std::string& message);
+absl::Status SandboxPaused();
 // Returns the Kubernetes reason of an error of this file.
 std::string ReasonOfSandboxError(const absl::Status& status);
 // Explains the error with which an older shim rejects a request. Other errors stay as they are.

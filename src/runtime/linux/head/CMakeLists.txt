@@ -3,7 +3,7 @@ add_executable(skiff_head clone.c guard.c head.c keep.c launcher.c log_file.c mo
   pod_root.c pod_users.c record.c script.c shm.c tool.c userns.c)
 target_sources(skiff_head PRIVATE exec_error.c hooks.c input_tree.c inputs.c run_limits.c)
 target_sources(skiff_head PRIVATE init.c session.c session_clients.c session_command.c session_files.c
-  session_control.c session_io.c session_pool.c session_port.c session_user.c)
+  session_control.c session_io.c session_pause.c session_pool.c session_port.c session_user.c)
 set_target_properties(skiff_head PROPERTIES OUTPUT_NAME skiff-head POSITION_INDEPENDENT_CODE OFF)
 target_compile_options(skiff_head PRIVATE -Os -Wall -Wextra ${SKIFF_WARNINGS_AS_ERRORS} -fno-sanitize=all)
 target_link_options(skiff_head PRIVATE -static -s -fno-sanitize=all)

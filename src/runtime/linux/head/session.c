@@ -154,6 +154,11 @@ static void supervise_files(const struct session_place* place) {
   _exit(0);
 }
 
+static const char* next_op(const struct session_place* place) {
+  if (await_request(place, &request) != 0) end_session("read the request");
+  return value_of(&request, "op");
+}
+
 /* session COMMANDS_DIR GROUP OOM_FILE PID: serves the client. Returns only in a keeper. */
 static void begin_session(char** w) {
   /* For the runtime, the stream is from now on open exactly as long as the socket is. */
@@ -163,18 +168,25 @@ static void begin_session(char** w) {
   struct session_place place = {w[0], w[1], w[2], (int)syscall(SYS_pidfd_open, atoi(w[3]), 0)};
   /* If the process in kInside still exists, its PID has not been reused. */
   if (place.container < 0 || faccessat(kInside, "stat", F_OK, 0) != 0) _exit(1);
-  if (await_request(&place, &request) != 0) end_session("read the request");
-  if (strcmp(value_of(&request, "op"), "reserve") == 0) {
+  set_has_client(&place, 1);
+  const char* op = next_op(&place);
+  if (strcmp(op, "reserve") == 0) {
     reserve_sandbox(&place, &request);
-    if (await_request(&place, &request) != 0) end_session("read the request");
+    op = next_op(&place);
   }
-  const char* op = value_of(&request, "op");
+  if (strcmp(op, "awake") == 0) {
+    confirm_awake(&place);
+    op = next_op(&place);
+  }
+  int needs_processes =
+      strcmp(op, "attach") == 0 || strcmp(op, "connect") == 0 || strcmp(op, "files") == 0;
+  if (needs_processes && refuse_if_paused(&place)) _exit(0);
   if (strcmp(op, "list") == 0) list_commands(place.commands_dir);
   if (strcmp(op, "attach") == 0) attach_command(place.commands_dir);
   if (strcmp(op, "lifetime") == 0 || strcmp(op, "exec") == 0) refuse_if_halted(&place, -1);
   if (strcmp(op, "lifetime") == 0) set_lifetime(&place, atoll(value_of(&request, "timeout")));
   if (strcmp(op, "usage") == 0) report_usage(&place);
-  if (strcmp(op, "halt") == 0) halt_sandbox(&place);
+  if (strcmp(op, "halt") == 0) halt_sandbox(&place, *value_of(&request, "mode") != '\0');
   if (strcmp(op, "connect") == 0) serve_port(atoi(value_of(&request, "port")));
   if (strcmp(op, "exec") == 0) {
     command_group = supervise_command(&place, &request);

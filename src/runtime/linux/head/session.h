@@ -91,7 +91,7 @@ _Noreturn void serve_port(int port);
 /* Serve the requests "lifetime", "usage" and "halt", and exit. */
 _Noreturn void set_lifetime(const struct session_place* place, long long millis);
 _Noreturn void report_usage(const struct session_place* place);
-_Noreturn void halt_sandbox(const struct session_place* place);
+_Noreturn void halt_sandbox(const struct session_place* place, int only_if_paused);
 
 /* What a process does in the sandbox. Each is a byte of the container's directory, on which the
  * process has a lock until it exits. A halt sends kEndFilesSignal to those that serve files. */
@@ -99,6 +99,17 @@ enum { kHalts, kServesFiles, kRunsCommand };
 enum { kEndFilesSignal = SIGUSR1 };
 /* Announces `work`, unless that is -1, and returns whether the sandbox is halted. */
 int is_halted(const struct session_place* place, int work);
+
+/* Opens the directory of the container's attempt, at a number above kInside. */
+int open_container_directory(const struct session_place* place);
+
+/* Says whether this process serves a client, which keeps the sandbox from being idle. */
+void set_has_client(const struct session_place* place, int has_client);
+int is_paused(const struct session_place* place);
+/* Sends kFailurePaused and returns 1 if the sandbox is paused. */
+int refuse_if_paused(const struct session_place* place);
+/* Serves the request "awake". Returns only after kFrameOk. */
+void confirm_awake(const struct session_place* place);
 
 /* Replaces "~" or "~USER" at the beginning of a path, as a shell does. The result is valid until
  * the next call. NULL and errno: it is too long. */

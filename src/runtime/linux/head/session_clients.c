@@ -53,6 +53,7 @@ static size_t input_size;
 static size_t input_taken;
 static int input_ended;
 static int has_turns;
+static int (*admits_turn)(void);
 static long last_ticket;
 static struct client* holder; /* Of the turn. */
 
@@ -80,7 +81,17 @@ static void drop_client(int i) {
   clients[i] = NULL;
 }
 
-void take_turns(void) { has_turns = 1; }
+void take_turns(int (*admits)(void)) {
+  has_turns = 1;
+  admits_turn = admits;
+}
+
+int has_active_client(void) {
+  for (int i = 0; i < kMaxClients; ++i) {
+    if (clients[i] != NULL && (is_served(clients[i]) || clients[i]->ticket != 0)) return 1;
+  }
+  return 0;
+}
 
 int pass_turn(void) {
   if (holder != NULL) return 1;
@@ -249,6 +260,7 @@ static int read_client(struct client* c, void (*control)(int, const char*)) {
     if (c->in[0] == kFrameData) {
       if (!is_served(c) || queue_input(c, payload, size) != 0) return -1;
     } else if (c->in[0] == kFrameTurn) {
+      if (has_turns && !admits_turn()) return -1;
       c->ticket = ++last_ticket;
     } else if (c->in[0] == kFrameDataEnd) {
       end_input(c);

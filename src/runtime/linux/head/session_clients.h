@@ -14,8 +14,11 @@ int count_clients(void);
 /* Whether every client has taken all output. */
 int clients_caught_up(void);
 
-/* From now on, clients take turns as session_protocol.h describes for a shared command. */
-void take_turns(void);
+/* From now on, clients take turns as session_protocol.h describes for a shared command. One that
+ * asks for a turn is disconnected unless `admits` returns 1. */
+void take_turns(int (*admits)(void));
+/* Whether there is a client, other than those that are between turns. */
+int has_active_client(void);
 /* Gives a free turn to the client that has waited longest. Returns whether a client has it. */
 int pass_turn(void);
 /* Disconnects the clients that do not have the turn. */

@@ -156,6 +156,12 @@ static void register_background(void) {
   close_fd(&old);
 }
 
+/* The client connects again, and that resumes an idle sandbox or reports the pause. */
+static int admits_turn(void) {
+  set_has_client(place, 1);
+  return !is_paused(place);
+}
+
 /* A supervisor that was killed has left its socket. The lock lets only one successor replace it. */
 static void register_shared(void) {
   int lock = open_counter();
@@ -167,7 +173,7 @@ static void register_shared(void) {
   close(lock);
   shared = 1;
   id = (long)now_millis();
-  take_turns();
+  take_turns(admits_turn);
 }
 
 /* A shared command that has ended keeps its name until a client is about to learn of the end. */
@@ -204,6 +210,7 @@ static void answer_call(void) {
   if (strcmp(text, "expire") == 0) expired = 1;
   if (strcmp(text, "describe") == 0) describe(peer.fd);
   if (strcmp(text, "attach") == 0 && count == 1) {
+    set_has_client(place, 1); /* Before the caller, which holds the lock so far, can exit. */
     int added = add_client(fds[0]) == 0;
     send(peer.fd, added ? "ok" : "no", 2, MSG_NOSIGNAL | MSG_DONTWAIT);
     count -= added;
@@ -366,6 +373,7 @@ static _Noreturn void supervise(void) {
     serve_turns(); /* The client that had the turn may have gone. */
     if (shared) flush_clients(waits);
     int is_alone = count_clients() == 0;
+    set_has_client(place, has_active_client());
     if (exited_at == 0 && !killed) {
       timed_out = deadline != 0 && now_millis() >= deadline;
       if (timed_out || (is_alone && id == 0)) send_signal(SIGKILL);
@@ -423,6 +431,7 @@ char* supervise_command(const struct session_place* where, const struct request*
   if (place->group[0] != '\0') {
     snprintf(group, sizeof group, "%s/command-%d-%lld", place->group, getpid(), now_millis());
     if (mkdir(group, 0755) != 0) refuse("create the command's cgroup");
+    if (refuse_if_paused(place)) leave(); /* A later pause finds the cgroup. */
   }
   if (!shared && *value_of(request, "background") != '\0') register_background();
   if (*value_of(request, "tty") == '\0') {

@@ -133,14 +133,19 @@ static _Noreturn void kill_all(void) {
   _exit(1);
 }
 
-/* Returns a descriptor with the lock for `work`, or -1. */
-static int announce(const struct session_place* place, int work) {
+int open_container_directory(const struct session_place* place) {
   const char* path = place->commands_dir;
   const char* slash = strrchr(path, '/');
   if (slash == NULL) return -1;
   int low = open(strndupa(path, (size_t)(slash - path)), O_RDONLY | O_CLOEXEC);
   int fd = fcntl(low, F_DUPFD_CLOEXEC, kInside + 1); /* The numbers below have fixed meanings. */
   close(low);
+  return fd;
+}
+
+/* Returns a descriptor with the lock for `work`, or -1. */
+static int announce(const struct session_place* place, int work) {
+  int fd = open_container_directory(place);
   struct flock lock = {.l_type = F_RDLCK, .l_start = work, .l_len = 1};
   return work < 0 || fcntl(fd, F_SETLK, &lock) == 0 ? fd : -1;
 }
@@ -195,7 +200,7 @@ static struct itimerspec pause_timer(int timer) {
 
 /* The halt lasts until the client sends something or goes away. If it sends kFrameOk, the pod has
  * been deleted, and the halt lasts as long as the container. */
-void halt_sandbox(const struct session_place* place) {
+void halt_sandbox(const struct session_place* place, int only_if_paused) {
   if (!has_own_pid_namespace()) {
     _exit(send_failure(EINVAL, "the sandbox shares its PID namespace", 0) != 0);
   }
@@ -205,6 +210,9 @@ void halt_sandbox(const struct session_place* place) {
   int timer = open_lifetime_timer(place);
   int locks = announce(place, kHalts);
   if (locks < 0) end_session("lock the container's directory");
+  if (only_if_paused && !is_paused(place)) {
+    _exit(send_failure(ECANCELED, "it has been resumed", 0) != 0);
+  }
   if (setns(openat(kInside, "ns/pid", O_RDONLY | O_CLOEXEC), CLONE_NEWPID) != 0) {
     end_session("enter the PID namespace");
   }

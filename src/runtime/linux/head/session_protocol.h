@@ -15,7 +15,10 @@
  *               until a client has been sent kFrameExit in its turn.
  *   op=lifetime timeout(ms, or 0 for none). Sets the time that a sandbox has left.
  *   op=usage    kFrameOk has "CPU_MICROSECONDS MEMORY_BYTES DISK_BYTES"; -1 is unknown.
- *   op=halt     Kills every process of a sandbox but the first.
+ *   op=halt     mode. Kills every process of a sandbox but the first. With the mode "paused", it
+ *               is ECANCELED unless the sandbox is paused.
+ *   op=awake    kFailurePaused or kFailureHalted. After kFrameOk the session is as a new one, and
+ *               the sandbox is neither paused nor stopped for being idle while it lasts.
  *   op=list     A kFrameEntry for each background command, then kFrameOk.
  *   op=connect  port. After kFrameOk the stream is the TCP connection, without frames.
  *   op=reserve  For a sandbox of a pool, which ends if the stream does before the next request.
@@ -50,6 +53,12 @@ enum {
    * A zero byte ends each of these parts. */
   kFrameEntry = 'N'
 };
+
+/* In place of an errno in kFrameFailure. */
+enum { kFailurePaused = 1000, kFailureHalted = 1001 };
+
+/* A cgroup below a sandbox's, which is frozen while the sandbox is paused. */
+#define SKIFF_PAUSED_GROUP "skiff-paused"
 
 enum {
   kFrameHeaderBytes = 5,
