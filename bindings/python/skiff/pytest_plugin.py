@@ -20,6 +20,8 @@ The seed is SKIFF_SEED of the environment, or a new one each time; the report of
 which. Found by itself where the package is installed; else: pytest -p skiff.pytest_plugin
 
 `skiff_explore` runs a scenario once for each point at which a fault can hit a controller.
+
+`skiff_docker` is a cluster of real containers for the session, with DOCKER_HOST set to its socket.
 """
 from __future__ import annotations
 
@@ -27,6 +29,7 @@ import os
 import random
 import shlex
 import sys
+import tempfile
 import warnings
 from typing import Any, Callable, Dict, Iterator
 
@@ -35,6 +38,7 @@ import pytest
 from .cluster import Cluster
 from .exploration import Exploration, explore
 
+_DOCKER_STOP_SECONDS = 2  # For containers that the tests have left running.
 _seeds: Dict[str, int] = {}  # By module.
 
 
@@ -78,6 +82,32 @@ def skiff_cluster(skiff_shared_cluster: Any) -> Cluster:
     cluster, saved = skiff_shared_cluster
     cluster.restore(saved)
     return cluster
+
+
+@pytest.fixture(scope="session")
+def skiff_docker_options() -> Dict[str, Any]:
+    """Arguments of skiff.Cluster for skiff_docker. A data_dir keeps images between sessions."""
+    return {}
+
+
+@pytest.fixture(scope="session")
+def skiff_docker(skiff_docker_options: Dict[str, Any]) -> Iterator[Cluster]:
+    """A cluster that serves the Docker Engine API. DOCKER_HOST names its socket until the session
+    ends, and the variables that would override it are unset."""
+    # pytest's own temporary paths can be too long for a Unix socket.
+    with tempfile.TemporaryDirectory(prefix="skiff-docker-") as directory:
+        options = {"runtime": "linux", "docker_socket": os.path.join(directory, "docker.sock"),
+                   **skiff_docker_options}
+        cluster = Cluster(**options)
+        try:
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setenv("DOCKER_HOST", f"unix://{os.path.abspath(options['docker_socket'])}")
+                for name in ("DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY",
+                             "DOCKER_CERT_PATH"):
+                    patch.delenv(name, raising=False)
+                yield cluster
+        finally:
+            cluster.close(timeout=_DOCKER_STOP_SECONDS)
 
 
 def _replay_command(request: Any, seed: int | None) -> str:

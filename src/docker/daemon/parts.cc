@@ -3,6 +3,7 @@
 #include "docker/containers/container_engine.h"
 #include "docker/containers/container_routes.h"
 #include "docker/files/file_routes.h"
+#include "docker/images/image_endpoints.h"
 #include "docker/networks/network_routes.h"
 #include "docker/ports/port_publisher.h"
 #include "docker/streams/attach_routes.h"
@@ -16,6 +17,7 @@ namespace skiff::docker {
 
 void AddParts(const Context& context, PartList* parts) {
   parts->Add<SystemEndpoints>(context, &parts->all());
+  parts->Add<ImageEndpoints>(context);
   auto& containers = parts->Add<ContainerEngine>(context);
   auto& networks = parts->Add<NetworkRoutes>(context, &containers);
   parts->Add<PortPublisher>(context, &containers, &networks);

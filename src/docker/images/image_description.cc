@@ -25,12 +25,17 @@ bool IsInternal(absl::string_view reference, absl::string_view kind) {
          absl::StrContains(reference, absl::StrCat("/", kind, ":"));
 }
 
-bool IsHeld(absl::string_view reference) {
+bool IsHeldName(absl::string_view reference) {
   return absl::StartsWith(reference, runtime::kHeldImagePrefix);
 }
 
 absl::Time CreatedOf(const Json& object) {
   return ParseTimestamp(object.TextOf("created"), absl::UnixEpoch()).value_or(absl::UnixEpoch());
+}
+
+std::string ParentOf(const Json& document) {
+  const std::string parent = Settings(document).Object("config").String("Image");
+  return IsSha256Digest(parent) ? parent : "";
 }
 
 // Clients index the configuration without checking that a member is there.
@@ -61,14 +66,19 @@ Json CompleteConfig(const Json& document) {
 }  // namespace
 
 bool IsUserTag(absl::string_view reference) {
-  return !IsSha256Digest(reference) && !absl::StrContains(reference, '@') && !IsHeld(reference) &&
-         !IsInternal(reference, "build") && !IsInternal(reference, "build-step");
+  return !IsSha256Digest(reference) && !absl::StrContains(reference, '@') &&
+         !IsHeldName(reference) && !IsInternal(reference, "build") &&
+         !IsInternal(reference, "build-step");
 }
 
 bool IsBuildCache(const runtime::Image& image) {
   return !image.references.empty() &&
          std::all_of(image.references.begin(), image.references.end(),
                      [](const std::string& name) { return IsInternal(name, "build-step"); });
+}
+
+bool IsHeld(const runtime::Image& image) {
+  return std::any_of(image.references.begin(), image.references.end(), IsHeldName);
 }
 
 int64_t LayerBytes(const std::string& layer_dir) {
@@ -99,8 +109,8 @@ std::vector<ImageDescription> VisibleImages(const runtime::ImageStore& store) {
   std::vector<ImageDescription> visible;
   for (runtime::Image& image : store.List()) {
     const std::vector<std::string>& names = image.references;
-    if (IsBuildCache(image) || (std::any_of(names.begin(), names.end(), IsHeld) &&
-                                std::none_of(names.begin(), names.end(), IsUserTag))) {
+    if (IsBuildCache(image) ||
+        (IsHeld(image) && std::none_of(names.begin(), names.end(), IsUserTag))) {
       continue;
     }
     // It may have been removed since the list was read.
@@ -117,7 +127,7 @@ Json ImageDescription::Summary(int version, int64_t containers) const {
   using Names = std::vector<std::string>;
   const bool none = version < kFirstVersionWithEmptyTags && tags.empty() && digests.empty();
   Json summary = JsonObject({{"Id", image.id},
-                             {"ParentId", ""},
+                             {"ParentId", ParentOf(document)},
                              {"RepoTags", none ? Names{"<none>:<none>"} : tags},
                              {"RepoDigests", none ? Names{"<none>@<none>"} : digests},
                              {"Created", absl::ToUnixSeconds(created)},
@@ -141,7 +151,7 @@ Json ImageDescription::Inspect(int version) const {
       {{"Id", image.id},
        {"RepoTags", tags},
        {"RepoDigests", digests},
-       {"Parent", ""},
+       {"Parent", ParentOf(document)},
        {"Comment", comment},
        {"Created", FormatTimestamp(created)},
        {"Container", document.TextOf("container")},

@@ -20,6 +20,8 @@ namespace skiff::docker {
 bool IsUserTag(absl::string_view reference);
 // Whether the image exists only as a cached step of a build.
 bool IsBuildCache(const runtime::Image& image);
+// Whether the image keeps the files of a stopped sandbox.
+bool IsHeld(const runtime::Image& image);
 
 struct ImageDescription {
   runtime::Image image;

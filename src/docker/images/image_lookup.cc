@@ -4,13 +4,17 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/image_reference.h"
 #include "base/status.h"
+#include "docker/http/errors.h"
+#include "runtime/image/manifest.h"
 #include "runtime/image/staging.h"
 
 namespace skiff::docker {
@@ -63,7 +67,7 @@ std::string FamiliarName(absl::string_view reference) {
   return std::string(absl::StrContains(official, '/') ? reference : official);
 }
 
-absl::Status TagImage(runtime::ImageStore* store, const std::string& id, absl::string_view name) {
+absl::StatusOr<std::string> ParseNewTag(absl::string_view name) {
   SKIFF_ASSIGN_OR_RETURN(const ImageReference reference, ParseImageName(name));
   if (!reference.digest.empty()) {
     return absl::InvalidArgumentError("refusing to create a tag with a digest reference");
@@ -71,7 +75,34 @@ absl::Status TagImage(runtime::ImageStore* store, const std::string& id, absl::s
   if (reference.Name() == "docker.io/library/sha256") {
     return absl::InvalidArgumentError("refusing to create a tag that looks like an image ID");
   }
-  return store->Tag(id, reference.Key());
+  return reference.Key();
+}
+
+absl::Status TagImage(runtime::ImageStore* store, const std::string& id, absl::string_view name) {
+  SKIFF_ASSIGN_OR_RETURN(const std::string tag, ParseNewTag(name));
+  return store->Tag(id, tag);
+}
+
+std::string JoinNameAndTag(absl::string_view name, absl::string_view tag) {
+  if (tag.empty()) return std::string(name);
+  name = name.substr(0, name.find('@'));
+  name = name.substr(0, name.find(':', name.rfind('/') + 1));
+  return absl::StrCat(name, absl::StrContains(tag, ':') ? "@" : ":", tag);
+}
+
+absl::Status CheckNativePlatform(absl::string_view platform) {
+  const runtime::Platform native = runtime::NativePlatform();
+  const std::vector<std::string> words =
+      absl::StrSplit(absl::StrReplaceAll(absl::AsciiStrToLower(platform),
+                                         {{"x86_64", "amd64"}, {"aarch64", "arm64"}}),
+                     '/', absl::SkipEmpty());
+  const auto is_native = [&](const std::string& word) {
+    return word == native.os || word == native.architecture || word == native.variant ||
+           word == (native.architecture == "arm64" ? "v8" : "v1");
+  };
+  if (std::all_of(words.begin(), words.end(), is_native)) return absl::OkStatus();
+  return Unsupported("platform", absl::StrCat("invalid platform \"", platform,
+                                              "\"; this machine's is ", native.ToString()));
 }
 
 runtime::RegistryCredential ReadRegistryCredential(const Json& auth) {

@@ -33,6 +33,16 @@ absl::Status TagImage(runtime::ImageStore* store, const std::string& id, absl::s
 // As ParseReference, with the words that clients expect in the error.
 absl::StatusOr<ImageReference> ParseImageName(absl::string_view name);
 
+// Returns the store's spelling of a name for a new image. kInvalidArgument: also for a digest.
+absl::StatusOr<std::string> ParseNewTag(absl::string_view name);
+
+// Joins the two parameters that name an image. `tag` may be empty or a digest; otherwise it
+// replaces a tag in `name`.
+std::string JoinNameAndTag(absl::string_view name, absl::string_view tag);
+
+// Refuses a parameter `platform`, such as "linux/arm64", unless it is empty or this machine's.
+absl::Status CheckNativePlatform(absl::string_view platform);
+
 // Reads the object {"username","password","auth","identitytoken","registrytoken"}.
 runtime::RegistryCredential ReadRegistryCredential(const Json& auth);
 // Returns the canonical registry of a "serveraddress", such as "https://index.docker.io/v1/".

@@ -190,6 +190,7 @@ absl::StatusOr<std::string> PushWith(RegistrySession* session, ImageStore* store
       BlobExporter(store, /*compress=*/true, upload, cancellation).Export(image));
   SKIFF_RETURN_IF_ERROR(
       session->PutManifest(tag, kOciManifestType, exported.manifest, cancellation));
+  if (request.manifest_bytes != nullptr) *request.manifest_bytes = exported.manifest.size();
   return DigestOf(exported.manifest);
 }
 

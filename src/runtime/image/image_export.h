@@ -26,6 +26,7 @@ struct PushRequest {
   ImageReference destination;
   std::vector<RegistryCredential> credentials;  // Are tried before those of the RegistryConfig.
   std::function<void(const std::string& line)> progress;
+  size_t* manifest_bytes = nullptr;  // Optional; gets the size of the manifest.
 };
 
 // Returns the digest of the manifest. Mirrors are not used. The errors are RegistrySession's.

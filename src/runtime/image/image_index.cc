@@ -114,12 +114,15 @@ absl::Status ImageIndex::Tag(const std::string& id, const std::string& name) {
     if (entry.id == id) sources.push_back({.id = id, .credential_keys = entry.credential_keys});
   }
   if (sources.empty()) return absl::NotFoundError(absl::StrCat("image ", id, " is not stored"));
-  if (const auto old = names_.find(name); old != names_.end() && old->second.id != id) {
-    Untag(std::string(old->second.id), name);
-  }
+  Release(name, id);
   for (ImageName& source : sources) Put(name, std::move(source));
   if (name != id) names_.erase(id);
   return absl::OkStatus();
+}
+
+void ImageIndex::Release(const std::string& name, const std::string& next_id) {
+  const auto old = names_.find(name);
+  if (old != names_.end() && old->second.id != next_id) Untag(std::string(old->second.id), name);
 }
 
 void ImageIndex::Untag(const std::string& id, const std::string& name) {

@@ -47,6 +47,8 @@ class ImageIndex {
   // As in ImageStore. A new name gives no pod more rights to the image than it had.
   absl::Status Tag(const std::string& id, const std::string& name);
   void Untag(const std::string& id, const std::string& name);
+  // Untags the image that has `name`, unless that is the image `next_id`.
+  void Release(const std::string& name, const std::string& next_id);
 
   std::set<std::string> Ids() const;
   Names& names() { return names_; }

@@ -23,8 +23,9 @@ namespace skiff::runtime {
 namespace {
 
 struct LoadRequest {
-  std::string path;  // Empty: standard input.
+  std::string path;  // Empty: `fd` is read.
   std::string name;
+  int fd = STDIN_FILENO;
 };
 
 // "out/Web.oci.tar.gz" -> "web"
@@ -97,7 +98,7 @@ absl::StatusOr<std::vector<NewImage>> StageImages(ImageStore* store, const Stagi
                                                   const LoadRequest& request) {
   SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<Staging> files, store->NewStaging());
   SKIFF_ASSIGN_OR_RETURN(const std::vector<ImageManifest> manifests,
-                         request.path.empty() ? ReadImageArchive(STDIN_FILENO, files->path())
+                         request.path.empty() ? ReadImageArchive(request.fd, files->path())
                                               : ReadImageSource(request.path, files->path()));
   std::vector<NewImage> images;
   std::vector<Platform> foreign;
@@ -151,6 +152,20 @@ absl::StatusOr<std::vector<Image>> ImageStore::Load(const std::string& path,
 absl::StatusOr<std::vector<Image>> ImageStore::LoadStandardInput(const std::string& name) {
   auto loaded = LoadImages(this, {"", name});
   if (!loaded.ok()) return Annotate(loaded.status(), "image archive on standard input");
+  return loaded;
+}
+
+absl::StatusOr<std::vector<Image>> ImageStore::LoadStream(int fd) {
+  SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<Staging> staging, NewStaging());
+  SKIFF_ASSIGN_OR_RETURN(std::vector<NewImage> staged, StageImages(this, *staging, {.fd = fd}));
+  std::map<std::string, std::set<std::string>> names;  // By id.
+  for (NewImage& image : staged) {
+    image.keep_replaced = true;
+    names[DigestOf(image.config)].insert(image.names.begin(), image.names.end());
+  }
+  SKIFF_ASSIGN_OR_RETURN(std::vector<Image> loaded, Commit(*staging, staged));
+  for (Image& image : loaded)
+    image.references.assign(names[image.id].begin(), names[image.id].end());
   return loaded;
 }
 

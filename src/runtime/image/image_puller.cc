@@ -58,7 +58,8 @@ class PullAttempt {
     result_.credential_keys = credential.Keys();
   }
 
-  absl::StatusOr<Image> Run(const PullProgress& progress) {
+  absl::StatusOr<Image> Run(const PullRequest& request) {
+    result_.keep_replaced = request.keep_replaced;
     const std::string& asked = image_.digest.empty() ? image_.tag : image_.digest;
     const auto digest = session_.ResolveDigest(asked, cancellation_);
     if (!digest.ok()) return Unresolved(digest.status());
@@ -71,7 +72,7 @@ class PullAttempt {
     result_.digest = result_.aliases.front().substr(image_.Name().size() + 1);
     SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<Staging> staging, store_->NewStaging());
     SKIFF_RETURN_IF_ERROR(
-        FetchLayers(&session_, std::move(missing), *staging, progress, cancellation_));
+        FetchLayers(&session_, std::move(missing), *staging, request.progress, cancellation_));
     SKIFF_ASSIGN_OR_RETURN(std::vector<Image> images, store_->Commit(*staging, {result_}));
     return std::move(images.front());
   }
@@ -252,8 +253,7 @@ absl::StatusOr<Image> ImagePuller::PullFrom(const RegistryEndpoint& endpoint,
   credentials.push_back(endpoint.settings.credential);
   absl::Status first_error;
   for (const RegistryCredential& credential : credentials) {
-    auto result =
-        PullAttempt(store_, endpoint, credential, image, cancellation).Run(request.progress);
+    auto result = PullAttempt(store_, endpoint, credential, image, cancellation).Run(request);
     // Registries hide a repository from a user without access by 404, too.
     if (!absl::IsPermissionDenied(result.status()) && !absl::IsNotFound(result.status())) {
       return result;

@@ -25,8 +25,9 @@ struct PullRequest {
   std::string image;
   // From the pod's pull secrets. They are tried in order, and then the node's own.
   std::vector<RegistryCredential> credentials;
-  PullProgress progress;      // Optional.
-  bool cluster_only = false;  // No registry is asked (imagePullPolicy Never).
+  PullProgress progress;       // Optional.
+  bool cluster_only = false;   // No registry is asked (imagePullPolicy Never).
+  bool keep_replaced = false;  // As in NewImage.
 };
 
 // Copies an image from another machine of the cluster into the store. kNotFound: none has it.

@@ -235,7 +235,10 @@ absl::StatusOr<std::vector<Image>> ImageStore::Commit(const Staging& staging,
     if (status.ok()) status = Publish(staging, image);
     ImageName entry{DigestOf(image.config), false, image.pulled, image.credential_keys,
                     image.digest};
-    for (const std::string& name : image.names) index.Put(name, entry);
+    for (const std::string& name : image.names) {
+      if (image.keep_replaced) index.Release(name, entry.id);
+      index.Put(name, entry);
+    }
     if (image.names.empty()) index.Put(entry.id, entry);
     entry.alias = true;
     entry.digest.clear();

@@ -58,7 +58,8 @@ struct NewImage {
   std::vector<std::string> aliases;  // "NAME@DIGEST"
   bool pulled = false;
   std::vector<std::string> credential_keys;
-  std::string digest;  // Of its outermost manifest or index; may be empty.
+  std::string digest;          // Of its outermost manifest or index; may be empty.
+  bool keep_replaced = false;  // An image that loses its last name to this one stays, under its id.
 };
 
 class ImageStore {
@@ -76,6 +77,9 @@ class ImageStore {
   absl::StatusOr<std::vector<Image>> Load(const std::string& path, const std::string& name = "");
   // The same for an archive on standard input.
   absl::StatusOr<std::vector<Image>> LoadStandardInput(const std::string& name);
+  // The same for an archive that is read from `fd`, with NewImage::keep_replaced. The `references`
+  // of the results are only the names in the archive.
+  absl::StatusOr<std::vector<Image>> LoadStream(int fd);
 
   // By reference (normalised), or by id or its unique prefix of at least 12 digits. kNotFound.
   absl::StatusOr<Image> Find(absl::string_view reference) const;

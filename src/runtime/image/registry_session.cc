@@ -312,10 +312,10 @@ absl::Status RegistrySession::AnswerChallenge(Login* login, http::Cancellation* 
         is_basic ? BasicAuthorization(credential) : "Bearer " + credential.registry_token;
     return absl::OkStatus();
   }
+  const std::string scope =
+      absl::StrCat("repository:", endpoint_.repository, for_push_ ? ":pull,push" : ":pull");
   const http::ClientRequest request = TokenRequest(
-      ChallengeParameters(login->challenge),
-      absl::StrCat("repository:", endpoint_.repository, for_push_ ? ":pull,push" : ":pull"),
-      credential);
+      ChallengeParameters(login->challenge), endpoint_.repository.empty() ? "" : scope, credential);
   const std::string basic = request.body.empty() ? BasicAuthorization(credential) : "";
   const bool anonymous = basic.empty() && request.body.empty();
   const std::string context =
@@ -463,6 +463,42 @@ absl::Status RegistrySession::GetBlob(const Descriptor& blob,
     if (!cancellation->Sleep(kRegistryBackoff.first * failures)) return PullCancelled();
   }
   return CheckReceivedDigest(download.sha.Finish(), blob.digest);
+}
+
+absl::Status RegistrySession::CheckLogin(http::Cancellation* cancellation) {
+  const http::ClientRequest request{.url = endpoint_.url + "/",
+                                    .timeout = kSmallRequestTimeout,
+                                    .max_body_bytes = kMaxManifestBytes};
+  SKIFF_ASSIGN_OR_RETURN(const http::ClientResponse response,
+                         SendWithRetries(request, {}, cancellation));
+  if (response.status == 200) return absl::OkStatus();
+  if (response.status != 401 && response.status != 403) return RegistryError(response);
+  return absl::PermissionDeniedError(
+      absl::StrCat(StatusLine(response.status), ": ", RegistryMessage(response.body)));
+}
+
+absl::StatusOr<std::vector<std::string>> RegistrySession::ListTags(
+    http::Cancellation* cancellation) {
+  constexpr int kMaxPages = 1000;
+  http::ClientRequest request = RequestFor("tags", "list");
+  std::vector<std::string> tags;
+  for (int page = 0; page < kMaxPages; ++page) {
+    SKIFF_ASSIGN_OR_RETURN(const http::ClientResponse response,
+                           SendWithRetries(request, {}, cancellation));
+    if (response.status != 200) return RegistryError(response);
+    simdjson::dom::parser parser;
+    if (simdjson::dom::array list;
+        parser.parse(response.body)["tags"].get(list) == simdjson::SUCCESS) {
+      for (const simdjson::dom::element item : list) {
+        if (std::string_view tag; item.get(tag) == simdjson::SUCCESS) tags.emplace_back(tag);
+      }
+    }
+    std::string next;
+    if (!RE2::PartialMatch(response.Header("Link"), R"(<([^>]+)>;\s*rel="?next)", &next))
+      return tags;
+    SKIFF_ASSIGN_OR_RETURN(request.url, http::ResolveUrl(request.url, next));
+  }
+  return absl::InvalidArgumentError("the registry's list of tags does not end");
 }
 
 absl::StatusOr<bool> RegistrySession::PutBlob(const std::string& digest, absl::string_view content,

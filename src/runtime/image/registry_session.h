@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "base/clock.h"
@@ -38,6 +39,10 @@ class RegistrySession {
   // digest are verified at the end, so the bytes are not to be trusted before this returns OK.
   absl::Status GetBlob(const Descriptor& blob, absl::FunctionRef<void(absl::string_view)> sink,
                        http::Cancellation* cancellation);
+
+  // Checks that the registry accepts the credential. The endpoint needs no repository.
+  absl::Status CheckLogin(http::Cancellation* cancellation);
+  absl::StatusOr<std::vector<std::string>> ListTags(http::Cancellation* cancellation);
 
   // Uploads a blob unless the repository has it. Returns whether it was uploaded.
   absl::StatusOr<bool> PutBlob(const std::string& digest, absl::string_view content,

@@ -4,8 +4,10 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "api/json_value.h"
 #include "apiserver/http/answer.h"
+#include "base/image_reference.h"
 #include "base/status.h"
 #include "base/user_namespace.h"
 #include "node/containers/container_export.h"
@@ -45,8 +47,12 @@ class ImageResponse : public std::enable_shared_from_this<ImageResponse> {
 
   absl::StatusOr<std::string> Open(const runtime::ImageStore& store, const std::string& reference,
                                    const std::string& layer) {
-    const auto image = store.Find(reference);
-    if (!image.ok() || image->pulled) {
+    // A pod may name its image by ID, which a node's parser takes for a tag of Docker Hub.
+    const absl::string_view id = absl::StripPrefix(reference, "docker.io/library/");
+    const bool by_id = IsSha256Digest(id);
+    const auto image = store.Find(by_id ? id : reference);
+    // A node pulls a registry's image itself, but no registry finds one by its ID.
+    if (!image.ok() || (image->pulled && !(by_id && image->credential_keys.empty()))) {
       return absl::NotFoundError(
           absl::StrCat("image ", reference, " is not loaded on this server"));
     }
