@@ -12,10 +12,13 @@ class RemoteNodeTest(unittest.TestCase):
     def test_streams_and_files(self):
         network = lan.Lan(self.addCleanup)
         engine = Engine(support.temporary_directory(self.addCleanup), images=None)
-        server = network.server("server", "--nodes", "0", "--docker-socket", engine.socket)
+        server = network.server("server", "--nodes", "1", "--docker-socket", engine.socket)
         engine.data_dir = server.data
         engine.load(busybox_layer(), IMAGES)
         engine.process = server.start().process
+        for node in server.api.get("/api/v1/nodes")["items"]:
+            server.api.call("PATCH", f"/api/v1/nodes/{node['metadata']['name']}",
+                            {"spec": {"unschedulable": True}})
         network.worker("worker").join(server)
         docker = engine.docker
 
@@ -26,6 +29,8 @@ class RemoteNodeTest(unittest.TestCase):
         note.write_text("copied\n")
         docker("cp", note, f"{container}:/")
         docker("start", container)
+        pods = server.api.get("/api/v1/namespaces/docker/pods")["items"]
+        self.assertEqual({pod["spec"]["nodeName"] for pod in pods}, {"worker"})
         support.eventually(lambda: docker("logs", container), "copied")
         self.assertEqual(docker("exec", "-u", "nobody", "-e", "A=b &c", "-w", "/tmp", container,
                                 "sh", "-c", "echo $(id -u) $A $PWD | tee out"), "65534 b &c /tmp")
