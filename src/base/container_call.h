@@ -55,7 +55,7 @@ struct ContainerCall {
   std::string path = "";
   bool privileged = false;
   bool keeps_file_types = false;  // Of kWriteArchive: no directory replaces a file, or the reverse.
-  uint16_t columns = 0;
+  uint16_t columns = 0;  // Also the first size of the terminal of a command, or of the next start.
   uint16_t rows = 0;
 };
 

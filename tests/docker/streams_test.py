@@ -121,6 +121,14 @@ class StreamsTest(EngineTest):
         self.assertTrue(self.engine.inspect(container)["State"]["Running"])
         self.assertIn("31 101", self.docker("logs", container))
 
+    def test_terminal_has_its_size_from_the_start(self):
+        container = self.post("/containers/create", {
+            "Image": IMAGE, "Cmd": ["stty", "size"], "Tty": True,
+            "HostConfig": {"ConsoleSize": [12, 34], "AutoRemove": True}})["Id"]
+        stream = Hijacked(self, f"/containers/{container}/attach?stream=1&stdout=1")
+        self.docker("start", container)
+        self.assertEqual(stream.rest(), b"12 34\r\n")
+
     def test_logs_select_streams_lines_and_times(self):
         container = self.detach(IMAGE, "sh", "-c",
                                 "echo 1; sleep .1; echo 2 >&2; sleep .1; printf 3")
@@ -178,10 +186,9 @@ class StreamsTest(EngineTest):
     def test_exec_with_a_terminal(self):
         container = self.detach(IMAGE, "sleep", "999")
         command = self.post(f"/containers/{container}/exec", {
-            "Cmd": ["sh", "-c", "while read x; do stty size; done"], "Tty": True,
+            "Cmd": ["sh", "-c", "while stty size; do read x; done"], "Tty": True,
             "AttachStdin": True, "AttachStdout": True, "ConsoleSize": [20, 70]})["Id"]
         stream = Hijacked(self, f"/exec/{command}/start", {"Tty": True})
-        stream.socket.sendall(b"\n")
         stream.until(b"20 70\r\n")
         self.post(f"/exec/{command}/resize?h=21&w=71")
         stream.socket.sendall(b"\n")

@@ -107,6 +107,11 @@ class Hosts(unittest.TestCase):
         self.run_as_user("Builds")
         self.run_as_user("Builds", subordinate=True)
 
+    @unittest.skipUnless(shutil.which("docker"), "needs the docker client")
+    def test_files_of_docker_containers(self):
+        self.run_as_user("DockerFiles")
+        self.run_as_user("DockerFiles", subordinate=True, cgroup=self.delegate_cgroup())
+
     def test_what_the_host_lacks_is_reported(self):
         self.run_as_user("Limitations")
         self.run_as_user("Limitations.test_no_address_is_published_where_nothing_listens", tun=True)

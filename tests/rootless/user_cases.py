@@ -14,7 +14,7 @@ import venv
 import warnings
 
 import skiff
-from support import SKIFF, start
+from support import SKIFF, docker_engine, start, temporary_directory
 from support.hosts import PATIENCE, eventually
 
 from images import image_case as images
@@ -606,6 +606,25 @@ class Program(unittest.TestCase):
                 logs.append(eventually(lambda: program("logs", "kept").stdout))
                 dev.stop(ending)
         self.assertEqual(logs[0], logs[1])
+
+
+class DockerFiles(unittest.TestCase):
+    def test_exec_copy_and_diff(self):
+        engine = docker_engine.Engine(temporary_directory(self.addCleanup))
+        self.addCleanup(engine.close)
+        docker = engine.start().docker
+        container = docker("create", "-v", "/volume", docker_engine.IMAGE, "sleep", "999")
+        self.addCleanup(engine.run, "rm", "-fv", container)
+        note = engine.directory / "note"
+        note.write_text("copied\n")
+        note.chmod(0o644)
+        docker("cp", note, f"{container}:/volume")
+        docker("start", container)
+        docker("exec", "-u", "nobody", container, "sh", "-c",
+               "(id -u; cat /volume/note) > /tmp/out; chmod 0 /tmp/out")
+        docker("kill", container)
+        self.assertIn("65534\ncopied\n", docker("cp", f"{container}:/tmp/out", "-"))
+        self.assertIn("A /tmp/out", docker("diff", container))
 
 
 if __name__ == "__main__":

@@ -81,6 +81,10 @@ absl::StatusOr<std::shared_ptr<NodeStream>> AttachRoutes::OpenOutput(Exchange& e
   ContainerCall call{.kind = ContainerCall::Kind::kAttachOutput};
   call.process.stdout = exchange.QueryBool("stdout");
   call.process.stderr = exchange.QueryBool("stderr");
+  Settings host(container.host_config);
+  const TerminalSize size = ReadConsoleSize(host).value_or(TerminalSize());
+  call.columns = size.columns;
+  call.rows = size.rows;
   if (container.running()) {
     auto output = NodeStream::Attach(context_, container, call.process);
     if (MeansNotRunning(output.status())) return nullptr;
@@ -180,6 +184,7 @@ absl::Status AttachRoutes::ResizeTerminal(const Container& container, TerminalSi
   return CallNode(context_, container, kMainContainer, call, *context_.stopping).status();
 }
 
+// A container that had a client before its start has the size from its first instruction on.
 void AttachRoutes::AfterStart(const Container& container) {
   Settings host(container.host_config);
   const std::optional<TerminalSize> size = ReadConsoleSize(host);

@@ -186,7 +186,6 @@ absl::StatusOr<std::shared_ptr<NodeStream>> ExecRoutes::Launch(const Command& co
     return absl::IsNotFound(stream.status()) ? NotRunningError(*command.container)
                                              : stream.status();
   }
-  if (command.size) (*stream)->Resize(command.size->columns, command.size->rows);
   const MutexLock lock(&mutex_);
   if (const auto found = commands_.find(command.id); found != commands_.end()) {
     found->second.stream = *stream;
@@ -216,6 +215,10 @@ absl::Status ExecRoutes::Run(Exchange& exchange) {
           absl::StrCat("exec command ", command.id, " has already run"));
     }
     found->second.state = Command::State::kStarting;
+  }
+  if (command.size) {
+    command.call.columns = command.size->columns;
+    command.call.rows = command.size->rows;
   }
   if (detach) command.call.process.stdin = false;
   const auto stream = Launch(command);

@@ -77,11 +77,13 @@ absl::StatusOr<std::string> SandboxRuntime::ProgramForCall(const std::string& pr
 
 absl::StatusOr<StreamEnds> SandboxRuntime::AttachOutput(const std::string& pod_uid,
                                                         const std::string& container,
-                                                        ProcessRequest request) {
+                                                        const ContainerCall& call) {
+  ProcessRequest request = call.process;
   request.stdin = false;
   while (true) {
     StreamEnds ends;
     WaitingAttaches::Ends theirs;
+    theirs.terminal_size = absl::StrCat(call.rows, " ", call.columns);
     SKIFF_ASSIGN_OR_RETURN(ends.reserved, ReserveDescriptors(kWaitingAttachDescriptors));
     SKIFF_RETURN_IF_ERROR(MakeOutputPipe(request.stdout, &ends.output, &theirs.out));
     SKIFF_RETURN_IF_ERROR(MakeOutputPipe(request.stderr, &ends.error, &theirs.err));
@@ -143,7 +145,7 @@ void SandboxRuntime::OpenContainerCall(const std::string& pod_uid, const std::st
   const bool is_attach = call.kind == ContainerCall::Kind::kAttachOutput;
   CallChannel channel(keep_going);
   absl::StatusOr<StreamEnds> ends = is_exec ? StartProcess(pod_uid, container, call.process, &call)
-                                    : is_attach ? AttachOutput(pod_uid, container, call.process)
+                                    : is_attach ? AttachOutput(pod_uid, container, call)
                                                 : channel.Connect();
   if (!ends.ok()) {
     return executor->Post([started = std::move(started), status = ends.status()]() mutable {

@@ -22,7 +22,7 @@ namespace skiff::runtime {
 // Version 5 reserves space for records, answers the order "records" and rotates logs.
 // Version 6 adds the steps of head/hooks.c.
 // Version 7 enforces limits (head/run_limits.h), and answers the orders "stop" and "deadline".
-// Version 8 answers the order "attach-next".
+// Version 8 answers the order "attach-next", and adds the step terminal-size.
 // The steps of head/pod_root.c are for pods with a user namespace, whose shims all know them.
 inline constexpr int kShimVersion = 8;
 

@@ -17,6 +17,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/container_call.h"
 #include "base/sandbox_words.h"
 #include "base/socket_pair.h"
 #include "base/status.h"
@@ -240,6 +241,9 @@ absl::StatusOr<std::string> SandboxRuntime::EnterScript(const std::string& pod_u
   }
   script.Step({"fork"});
   if (!enters_after_fork && UsesImages()) script.Step({"unshare", absl::StrCat(CLONE_NEWCGROUP)});
+  if (call != nullptr && call->rows > 0) {
+    script.Step({"terminal-size", absl::StrCat(call->rows, " ", call->columns)});
+  }
   if (tty) script.Step({"terminal"});
   script.Append(program);
   if (tty && call == nullptr) script.Step({"setenv", "TERM=xterm"});

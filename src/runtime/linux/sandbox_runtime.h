@@ -166,7 +166,7 @@ class SandboxRuntime final : public Runtime {
                                                     const UniqueFd& process,
                                                     const ContainerCall& call);
   absl::StatusOr<StreamEnds> AttachOutput(const std::string& pod_uid, const std::string& container,
-                                          ProcessRequest request);
+                                          const ContainerCall& call);
   absl::Status ServeCall(const std::string& pod_uid, const std::string& container,
                          const ContainerCall& call, CallChannel* channel);
   absl::StatusOr<StreamEnds> Attach(const std::string& pod_uid, const std::string& container,

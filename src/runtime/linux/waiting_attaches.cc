@@ -40,7 +40,7 @@ std::shared_ptr<void> WaitingAttaches::HandOver(const std::string& pod_dir,
   }
   // If the shim does not take a client, its stream ends without an exit code of the container.
   for (const Ends& ends : clients) {
-    OrderHead(pod_dir, {"attach-next"}, kLongestHandOver,
+    OrderHead(pod_dir, {"attach-next", ends.terminal_size}, kLongestHandOver,
               {ends.out.get(), ends.err.get(), ends.channel.get()})
         .IgnoreError();
   }

@@ -26,6 +26,7 @@ class WaitingAttaches {
     UniqueFd out;
     UniqueFd err;
     UniqueFd channel;
+    std::string terminal_size;  // "ROWS COLUMNS"
   };
 
   // Keeps `ends` for the next start, and returns true; or returns false if the container runs.

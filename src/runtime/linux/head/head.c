@@ -314,6 +314,7 @@ static void start(char** args, char* answer, size_t size) {
   } else {
     pid = spawn(args, path, ways, answer, size);
   }
+  set_terminal_size("");
   if (pid > 0) {
     /* A long copy of the inputs is no part of the running time. */
     if (now_ns() - started > 1000000000) started = now_ns();
@@ -469,6 +470,7 @@ static void serve(struct watch* client) {
     } else if (count >= 3 && strcmp(args[0], "attach") == 0) {
       returned = join_in(args, given, given_count, answer, sizeof answer);
     } else if (given_count == 3 && strcmp(args[0], "attach-next") == 0) {
+      if (count >= 2) set_terminal_size(args[1]);
       int failed = attach_next(given[0], given[1], given[2]);
       snprintf(answer, sizeof answer, failed ? "err cannot attach" : "ok");
     } else {

@@ -71,6 +71,9 @@ int fork_kept(int group, int space);
  */
 int open_terminal(void);
 
+/* Sets the size of the terminals that this process and its children open: "ROWS COLUMNS", or "". */
+void set_terminal_size(const char* text);
+
 /* A message with a descriptor, which stays the caller's. 0, or -1 and errno. */
 int send_with(int socket, const char* text, int fd);
 

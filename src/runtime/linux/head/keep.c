@@ -15,6 +15,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -134,6 +135,14 @@ int fork_kept(int group, int space) {
   return entered;
 }
 
+static struct winsize terminal_size;
+
+void set_terminal_size(const char* text) {
+  char* rest;
+  terminal_size.ws_row = (unsigned short)strtoul(text, &rest, 10);
+  terminal_size.ws_col = (unsigned short)strtoul(rest, NULL, 10);
+}
+
 int open_terminal(void) {
   int other = open("/dev/pts/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC);
   if (other < 0) return -1;
@@ -145,6 +154,7 @@ int open_terminal(void) {
   }
   int unlocked = 0;
   if (ioctl(other, TIOCSPTLCK, &unlocked) != 0) return -1;
+  ioctl(other, TIOCSWINSZ, &terminal_size);
   /* By descriptor, for the name of its number may be something else's. */
   int own = ioctl(other, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
   if (own < 0 || dup2(own, 0) < 0 || dup2(own, 1) < 0 || dup2(own, 2) < 0) return -1;

@@ -38,7 +38,8 @@ void end_output(struct output* o, const char* end);
  * or the container has ended. They stay the caller's. 0, or -1 and errno. */
 int attach(struct output* o, int out, int err, int channel);
 
-/* The order "attach-next": as attach(), to the container that the shim starts next. */
+/* The order "attach-next": as attach(), to the container that the shim starts next. Its one word is
+ * for set_terminal_size(). */
 int attach_next(int out, int err, int channel);
 
 /* Attaches those clients to `o`, which has just been opened. NULL lets them go. */

@@ -729,6 +729,7 @@ static int execute(struct step* s) {
   if (strcmp(op, "join") == 0 && n == 1) return do_join(w);
   if (strcmp(op, "group") == 0 && n == 1) return do_group(w);
   if (strcmp(op, "fork") == 0 && n == 0) return do_fork();
+  if (strcmp(op, "terminal-size") == 0 && n == 1) return set_terminal_size(w[0]), 0;
   if (strcmp(op, "terminal") == 0 && n == 0) return open_terminal() != 0 ? fail("terminal") : 0;
   if (strcmp(op, "cwd") == 0 && n == 1) {
     if (chdir(w[0]) == 0) return check_cwd(w[0]);
