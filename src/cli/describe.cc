@@ -13,6 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "api/codec.h"
 #include "api/pod_resources.h"
+#include "api/service_sleep.h"
 #include "api/time.h"
 #include "base/clock.h"
 #include "base/status.h"
@@ -74,6 +75,7 @@ class ObjectDescriber {
     if (kind_ == "Secret") AddSizes("Data", "data");
     if (kind_ == "ConfigMap") AddConfigMap();
     if (kind_ == "Node") status_.Erase("images");
+    if (kind_ == "Deployment" || kind_ == "StatefulSet") AddSleep();
     out_.Members(0, rest_);
     if (!spec_.entries().empty()) out_.Tree(0, "Spec", spec_);
     if (!status_.entries().empty())
@@ -104,6 +106,14 @@ class ObjectDescriber {
       out_.Field(0, MemberOf(owner, "controller").boolean() ? "Controlled By" : "Owned By",
                  absl::StrCat(owner.TextOf("kind"), "/", owner.TextOf("name")));
     }
+  }
+
+  void AddSleep() {
+    const std::string size = MemberOf(meta_, "annotations").TextOf(api::kAsleepReplicasAnnotation);
+    if (size.empty() || spec_.TextOf("replicas") != "0") return;
+    out_.Field(0, "Asleep",
+               absl::StrCat("until the next connection, and then ", size,
+                            size == "1" ? " replica" : " replicas"));
   }
 
   void AddPod() {

@@ -1,1 +1,1 @@
-skiff_room(controllers DEPS skiff_client DIRS autoscaling balancer ingress node pipeline queue storage)
+skiff_room(controllers DEPS skiff_client DIRS autoscaling balancer ingress node pipeline queue sleep storage)

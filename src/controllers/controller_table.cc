@@ -11,6 +11,7 @@
 #include "controllers/pipeline/pipeline_controller.h"
 #include "controllers/pod_certificates.h"
 #include "controllers/queue/queue_controller.h"
+#include "controllers/sleep/sleep_controller.h"
 #include "controllers/storage/storage_controllers.h"
 #include "controllers/storage_migration.h"
 
@@ -36,6 +37,7 @@ absl::Span<const ControllerRow> ControllerTable() {
       {"podcertificaterequest-cleaner-controller", MakePodCertificateRequestCleaner},
       {"persistentvolumeclaim-usage-controller", MakeClaimUsageController},
       {"service-lb-controller", MakeLoadBalancerController},
+      {"service-sleep-controller", MakeServiceSleepController},
       {"storage-version-migrator-controller", MakeStorageMigrationController},
   };
   return *kRows;

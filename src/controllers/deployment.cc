@@ -13,6 +13,7 @@
 #include "api/int_or_string.h"
 #include "api/json_value.h"
 #include "api/same.h"
+#include "api/service_sleep.h"
 #include "api/time.h"
 #include "base/fnv1a.h"
 
@@ -26,7 +27,11 @@ constexpr char kMax[] = "deployment.kubernetes.io/max-replicas";
 constexpr char kHistory[] = "deployment.kubernetes.io/revision-history";
 constexpr size_t kLongestHistory = 2000;
 // Annotations that a deployment and its sets have each for themselves.
-constexpr absl::string_view kOwn[] = {kRevision, kDesired, kMax, kHistory,
+constexpr absl::string_view kOwn[] = {kRevision,
+                                      kDesired,
+                                      kMax,
+                                      kHistory,
+                                      api::kAsleepReplicasAnnotation,
                                       "kubectl.kubernetes.io/last-applied-configuration"};
 
 using SetPtr = std::unique_ptr<appsv1::ReplicaSet>;
@@ -309,7 +314,8 @@ class Walk {
   // The deployment's own are those of its newest set, such as why it came to be, which
   // `kubectl rollout history` tells. Whether there was one that the set did not have.
   bool CopyAnnotations(metav1::ObjectMeta* set) const {
-    bool changed = false;
+    bool changed = !deployment_.metadata().annotations().contains(api::kWakePortsAnnotation) &&
+                   set->mutable_annotations()->erase(api::kWakePortsAnnotation) != 0;
     for (const auto& [name, value] : deployment_.metadata().annotations()) {
       if (absl::c_linear_search(kOwn, name)) continue;
       std::string& copy = (*set->mutable_annotations())[name];

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "api/service_sleep.h"
 #include "controllers/plan.h"
 
 namespace skiff::controllers {
@@ -17,6 +18,10 @@ inline std::unique_ptr<corev1::Pod> MakePodOf(const api::Object& owner,
   meta->set_namespace_(owner.meta().namespace_());
   *meta->mutable_labels() = from.metadata().labels();
   *meta->mutable_annotations() = from.metadata().annotations();
+  const auto& inherited = owner.meta().annotations();
+  if (const auto ports = inherited.find(api::kWakePortsAnnotation); ports != inherited.end()) {
+    (*meta->mutable_annotations())[ports->first] = ports->second;
+  }
   *meta->mutable_finalizers() = from.metadata().finalizers();
   *meta->add_owner_references() = MakeControllerRef(owner);
   *pod->mutable_spec() = from.spec();

@@ -25,6 +25,8 @@ inline constexpr char kAnyPodLink[] = "pod*";
 inline constexpr char kVxlanName[] = "vxlan0";
 inline std::string PodLinkName(uint32_t number) { return kPodLinkPrefix + std::to_string(number); }
 
+// The port of the router address at which connections to sleeping Services are held.
+inline constexpr uint16_t kWakePort = 1023;
 inline constexpr uint16_t kVxlanPort = 4789;
 inline constexpr int kVxlanOverhead = 50;
 inline constexpr int kVxlanOverIpv6Overhead = 70;

@@ -15,6 +15,7 @@
 #include "network/proxy/service_proxy.h"
 #include "network/service_range_check.h"
 #include "network/vxlan/overlay.h"
+#include "network/wake/waker.h"
 
 namespace skiff::network {
 namespace {
@@ -53,6 +54,8 @@ class NodeNetwork::Reconciler {
         overlay_(node, &host_, client, loop, &events_, logger,
                  [this](const std::set<IpPrefix>& pods) { return proxy_.AdmitDirectPeers(pods); }),
         policy_(node, pods, &inside_, client, loop, logger),
+        waker_(node, &inside_, &proxy_, std::bind_front(&PolicyEnforcer::Check, &policy_), client,
+               loop, &events_, logger),
         follower_(node, pods, loop, logger,
                   [this](bool mtu_changed) { OnHostRefresh(mtu_changed); }),
         range_check_(node, client, loop, logger),
@@ -106,6 +109,7 @@ class NodeNetwork::Reconciler {
   NetlinkSocket& inside() { return inside_; }
   ServiceProxy& proxy() { return proxy_; }
   PolicyEnforcer& policy() { return policy_; }
+  Waker& waker() { return waker_; }
   Notification& first_sync() { return first_sync_; }
 
  private:
@@ -176,6 +180,7 @@ class NodeNetwork::Reconciler {
 
   void OnProgrammed() {
     overlay_.Resume();
+    waker_.OnProgrammed();
     if (patience_timer_ == 0) return;
     // The setting exists once a rule has loaded conntrack. Without it, a packet outside the TCP
     // window skips reverse NAT and resets its connection.
@@ -198,6 +203,7 @@ class NodeNetwork::Reconciler {
   ServiceProxy proxy_;
   Overlay overlay_;
   PolicyEnforcer policy_;
+  Waker waker_;
   HostFollower follower_;
   ServiceRangeCheck range_check_;
   std::vector<std::unique_ptr<NetlinkMonitor>> monitors_;
@@ -259,6 +265,10 @@ absl::Status NodeNetwork::AwaitPolicies(const std::string& pod_uid, uint32_t num
 }
 
 NetlinkSocket* NodeNetwork::netfilter() { return &reconciler_->inside(); }
+
+std::shared_ptr<ServiceGate> NodeNetwork::GateOfService(const std::string& service) {
+  return reconciler_ == nullptr ? nullptr : reconciler_->waker().GateOf(service);
+}
 
 void NodeNetwork::AddGate(PodLinks::Gate gate) {
   pods_->SetGate([this, gate = std::move(gate)](const std::string& pod_uid, uint32_t number) {

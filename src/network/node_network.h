@@ -16,6 +16,8 @@
 
 namespace skiff::network {
 
+class ServiceGate;
+
 class NodeNetwork {
  public:
   // `client` and `loop` outlive the result.
@@ -47,6 +49,8 @@ class NodeNetwork {
   // The socket for nftables in the node's namespace; use it on the loop, until Stop. A large change
   // through any other socket overflows the notifications, and so causes a repair.
   NetlinkSocket* netfilter();
+  // For the Ingress proxy; see wake/service_gate.h. Call it on the loop. Null after Stop.
+  std::shared_ptr<ServiceGate> GateOfService(const std::string& service);
 
   PodLinks* pods() { return pods_.get(); }
   const NodeNamespace& node() const { return *node_; }

@@ -206,12 +206,14 @@ absl::Status Machine::AddNode(node::NodeOptions* kubelet) {
   if (rootless_ != nullptr) return absl::OkStatus();
   SetHostIps(layouts, kubelet);
   if (index != 0) return absl::OkStatus();
-  network_loop_.Post([this, node = network::ingress::IngressNode{
-                                kubelet->name, kubelet->host_ip, kubelet->state_dir,
-                                options_.network.domain, options_.network.HasIpv6()}] {
-    ingress_ = std::make_unique<network::ingress::IngressController>(
-        node, options_.client, &network_loop_, Logger(options_.sink, "ingress"));
-  });
+  network_loop_.Post(
+      [this, node = network::ingress::IngressNode{
+                 kubelet->name, kubelet->host_ip, kubelet->state_dir, options_.network.domain,
+                 options_.network.HasIpv6(),
+                 std::bind_front(&network::NodeNetwork::GateOfService, parts.network.get())}] {
+        ingress_ = std::make_unique<network::ingress::IngressController>(
+            node, options_.client, &network_loop_, Logger(options_.sink, "ingress"));
+      });
   WarnAboutFirewall(layouts, Logger(options_.sink, "network"));
   return absl::OkStatus();
 }

@@ -100,6 +100,20 @@ class AdministratorTest(BrowserTest):
         self.assertEqual(spec["replicas"], 4)
         self.assertEqual(spec["template"]["metadata"]["labels"], {"app": "app"})
 
+    def test_a_sleeping_workload_and_its_service_say_so(self):
+        self.cluster.apply({"apiVersion": "v1", "kind": "Service", "metadata": {
+            "name": "wiki", "annotations": {"skiff.dev/idle-after": "10m"}},
+            "spec": {"selector": {"app": "wiki"}, "ports": [{"port": 80}]}})
+        asleep = deployment("wiki", "wiki:1")
+        asleep["metadata"]["annotations"] = {"skiff.dev/asleep-replicas": "1"}
+        asleep["spec"]["replicas"] = 0
+        self.cluster.apply(asleep)
+        self.addCleanup(self.cluster.ok, "delete", "deployment/wiki", "service/wiki")
+        self.browser.go("workloads")
+        self.browser.see("wiki default Deployment Asleep")
+        self.browser.go("network")
+        self.browser.see("wiki default ClusterIP .* Asleep")
+
     def test_a_daemon_set_rolls_back(self):
         for revision in (1, 2):
             self.cluster.apply(deployment("daemon", f"daemon:{revision}") | {"kind": "DaemonSet"})

@@ -72,6 +72,23 @@ TEST_CASE("TheFirstDelayCountsFromTheStartOfTheContainer") {
   CHECK(table.asked > 0);
 }
 
+TEST_CASE("an eager probe keeps its initial delay, and then notices readiness at once") {
+  Table table;
+  table.Start(ProbeKind::kReadiness, R"({"initialDelaySeconds":5,"periodSeconds":60})");
+  table.prober->CheckEagerly();
+  table.sim.RunFor(absl::Milliseconds(4999));
+  CHECK(table.asked == 0);
+  const absl::Duration start_time = GENERATE(absl::Milliseconds(20), absl::Seconds(20));
+  table.sim.RunFor(start_time);
+  table.answers = true;
+  table.sim.RunFor(std::min(start_time / 4, absl::Seconds(1)));
+  CHECK(table.opinions.size() == 1);
+  CHECK(table.failed == 1);
+  const int asked = table.asked;
+  table.sim.RunFor(absl::Seconds(30));
+  CHECK(table.asked == asked);
+}
+
 TEST_CASE("OneSuccessStartsTheCountOfFailuresAnew") {
   Table table;
   table.Start(ProbeKind::kLiveness, R"({"periodSeconds":10,"failureThreshold":3})");

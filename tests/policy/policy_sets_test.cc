@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "base/ipv4.h"
 #include "k8s.io/api/networking/v1/generated.pb.h"
+#include "network/policy/connection_check.h"
 
 namespace skiff::network {
 namespace {
@@ -79,6 +80,21 @@ class RandomCluster {
     }
     return !isolated;
   }
+
+  // For a connection from one pod of the node to a pod of either node.
+  bool Checked(uint32_t client, const Packet& packet) const {
+    const auto ip = [this](uint32_t address) {
+      return node_.ipv6 ? *Ip::Parse(Ipv6Of(address)) : Ip::V4(address);
+    };
+    const PolicyVerdict verdict = ConnectionCheck(inputs_, node_)
+                                      .Check({.client = ip(client),
+                                              .protocol = packet.protocol,
+                                              .port = packet.port,
+                                              .address = ip(packet.peer)});
+    REQUIRE(verdict != PolicyVerdict::kUnknown);
+    return verdict == PolicyVerdict::kAllowed;
+  }
+  bool HasPodAt(uint32_t address) const { return pods_.contains(address); }
 
   Packet DrawPacket() {
     constexpr uint32_t kOutside[] = {0, 0x09ffffff, 0x0bffffff, 0x0c000000, 0x80000000, ~0U};
@@ -251,6 +267,27 @@ TEST_CASE("the planned sets allow exactly what random policies allow") {
   }
   CHECK(verdicts[true] > 10000);
   CHECK(verdicts[false] > 10000);
+}
+
+TEST_CASE("the check of a held connection allows exactly what random policies allow") {
+  std::map<bool, int> verdicts;
+  for (int seed = 0; seed < 300; ++seed) {
+    RandomCluster cluster(seed, /*ipv6=*/seed % 2 == 1);
+    for (uint32_t i = 0; i < 40; ++i) {
+      const Packet packet = cluster.DrawPacket();
+      const uint32_t client = kOwn.base + 2 + i % 4;
+      if (!cluster.HasPodAt(packet.peer) || packet.peer == client) continue;
+      const bool allowed =
+          cluster.Specified(client, /*egress=*/true, packet) &&
+          cluster.Specified(packet.peer, /*egress=*/false, {client, packet.protocol, packet.port});
+      ++verdicts[allowed];
+      if (cluster.Checked(client, packet) != allowed) {
+        FAIL("seed " << seed << ", packet " << i << ": the policies say " << allowed);
+      }
+    }
+  }
+  CHECK(verdicts[true] > 500);
+  CHECK(verdicts[false] > 500);
 }
 
 }  // namespace

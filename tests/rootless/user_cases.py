@@ -537,6 +537,18 @@ class PodNetwork(Case):
             self.open(data_dir=data, nodes=2)
         self.assertEqual(self.output("late", "wget -qO- web"), "web\n")
 
+    def test_a_service_sleeps_and_wakes(self):
+        cluster = self.open()
+        cluster.apply("{apiVersion: v1, kind: Service, metadata: {name: web, annotations: {"
+                      "skiff.dev/idle-after: 1s}}, spec: {"
+                      "selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}}")
+        template = pod("web", SERVE, hostname="web", restartPolicy="Always")
+        cluster.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
+                       "spec": {"selector": {"matchLabels": {"app": "web"}},
+                                "template": {key: template[key] for key in ("metadata", "spec")}}})
+        cluster.wait("service", "web", "condition=skiff.dev/Asleep", timeout=PATIENCE)
+        self.assertEqual(self.output("client", "wget -qO- web"), "web\n")
+
 
 class EgressRules(Case):
     def test_names_and_public_addresses(self):

@@ -17,6 +17,12 @@ from support import PATIENCE, SKIFF, Daemon, free_port
 PODS = "/api/v1/namespaces/default/pods"
 
 
+def request_form(method):
+    """The HTTP method and the content type. APPLY stands for a server-side apply."""
+    kind = {"PATCH": "merge-patch+json", "APPLY": "apply-patch+yaml"}.get(method, "json")
+    return "PATCH" if method == "APPLY" else method, f"application/{kind}"
+
+
 class Api:
     """Calls one server as one user. `enter` returns a context in which sockets are opened."""
 
@@ -30,7 +36,7 @@ class Api:
 
     def ask(self, method, path, body=None):
         """The status, and the body as JSON or text."""
-        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        method, kind = request_form(method)
         headers = {"Content-Type": kind}
         if self.token:
             headers["Authorization"] = f"Bearer {self.token}"

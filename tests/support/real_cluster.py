@@ -16,6 +16,7 @@ import yaml
 
 from support import SKIFF, image, start, temporary_directory
 from support.hosts import PATIENCE, EchoServer, Namespace, eventually
+from support.machines import request_form
 
 SERVICES = "/api/v1/namespaces/default/services"
 PODS = "/api/v1/namespaces/default/pods"
@@ -84,12 +85,13 @@ class Cluster:
     def log(self):
         return (self.directory / "log").read_text()
 
-    def call(self, method, path, body=None):
-        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+    def call(self, method, path, body=None, headers=None):
+        method, kind = request_form(method)
         connection = http.client.HTTPSConnection(self.url.hostname, self.url.port,
                                                  context=self.tls, timeout=PATIENCE)
         with self.host.entered(), contextlib.closing(connection):
-            connection.request(method, path, body and json.dumps(body), {"Content-Type": kind})
+            connection.request(method, path, body and json.dumps(body),
+                               {"Content-Type": kind, **(headers or {})})
             response = connection.getresponse()
             text = response.read().decode()
         assert response.status < 300, f"{method} {path}: {text}"

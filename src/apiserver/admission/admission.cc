@@ -5,6 +5,7 @@
 
 #include "api/errors.h"
 #include "apiserver/admission/declared_features.h"
+#include "apiserver/admission/idle_services.h"
 #include "apiserver/admission/ingress_hosts.h"
 #include "apiserver/admission/mutating_policy.h"
 #include "apiserver/admission/node_restriction.h"
@@ -80,6 +81,7 @@ AdmissionPlugins DefaultAdmission(AdmissionPlugins own) {
       {"StorageObjectInUseProtection", ProtectUse, nullptr},
       {"DefaultIngressClass", AdmitIngressClass, nullptr},
       {"ExclusiveIngressHosts", nullptr, CheckIngressHosts},
+      IdleServices(),
       {"CertificateApproval", nullptr, CheckCertificateApproval, /*all_paths=*/true},
       {"CertificateSigning", nullptr, CheckCertificateSigning, /*all_paths=*/true},
       {"PodCertificateSigning", nullptr, CheckPodCertificateSigning, /*all_paths=*/true},

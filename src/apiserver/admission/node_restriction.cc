@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "api/errors.h"
+#include "api/service_sleep.h"
 #include "api/storage.h"
 #include "api/validation/addresses.h"
 #include "apiserver/admission/run_output_check.h"
@@ -61,7 +62,9 @@ class NodeWriteCheck {
     if (resource == &api::ResourceOf<corev1::PersistentVolumeClaim>()) return OfClaim(object);
     if (resource == &api::ResourceOf<coordinationv1::Lease>()) {
       const bool own = request_.name_space == "kube-node-lease" && request_.name == node_.name;
-      return own ? "" : "can only access the lease with its own name in kube-node-lease";
+      const bool report = request_.name_space == api::kActivityNamespace &&
+                          request_.name == api::ActivityLeaseName(node_.name);
+      return own || report ? "" : "can only access the lease with its own name in kube-node-lease";
     }
     if (resource == &api::ResourceOf<corev1::ServiceAccount>() && request_.subresource == "token") {
       return OfToken(static_cast<const authenticationv1::TokenRequest&>(*object));

@@ -7,6 +7,7 @@
 #include "api/containers.h"
 #include "api/ingress_class.h"
 #include "api/selector.h"
+#include "api/service_sleep.h"
 #include "apiserver/auth/node_identity.h"
 #include "client/run_data.h"
 #include "client/run_protocol.h"
@@ -167,9 +168,12 @@ class NodeRelations {
 
   bool Allows(const Attributes& asked, const std::string& resource) const {
     if (asked.group == "coordination.k8s.io" && resource == "leases") {
-      return asked.name_space == "kube-node-lease" &&
+      const bool report = asked.name_space == api::kActivityNamespace;
+      const std::string own = report ? api::ActivityLeaseName(node_) : node_;
+      return (report || asked.name_space == "kube-node-lease") &&
              (asked.verb == "create" ||
-              (asked.name == node_ && IsVerbAmong(asked.verb, "get update patch delete")));
+              (asked.name == own && IsVerbAmong(asked.verb, report ? "get list watch update"
+                                                                   : "get update patch delete")));
     }
     if (asked.group == "certificates.k8s.io" && resource == "podcertificaterequests") {
       return IsVerbAmong(asked.verb, "get list watch") &&

@@ -23,6 +23,7 @@
 #include "apiserver/http/queue_status.h"
 #include "apiserver/http/table.h"
 #include "apiserver/metrics/metrics_api.h"
+#include "apiserver/metrics/sleep_metrics.h"
 #include "apiserver/rest/selection.h"
 #include "apiserver/testing/test_hooks.h"
 #include "base/status.h"
@@ -292,7 +293,8 @@ bool ApiHandler::HandleMeta(const ExchangePtr& exchange, const User& user) {
     SendJson(*exchange, 200, features ? R"({"skiffFeatures":["run","blobs"]})" : VersionJson());
   } else if (path == "/metrics") {
     CountStoredObjects(server_, metrics_);
-    exchange->Send(Response::Text(200, metrics_->Text(), "text/plain; version=0.0.4"));
+    exchange->Send(Response::Text(200, metrics_->Text() + SleepMetricsText(*server_->snapshot()),
+                                  "text/plain; version=0.0.4"));
   } else if (path == "/metrics/slis") {
     SendHealthMetrics(exchange, server_, loop_);
   } else if (path == "/openapi/v2" || path == "/openapi/v3" ||

@@ -9,6 +9,7 @@
 #include "api/json_value.h"
 #include "api/managed_fields.h"
 #include "api/scale.h"
+#include "api/service_sleep.h"
 #include "api/yaml_duplicates.h"
 #include "apiserver/rest/ownership.h"
 #include "base/status.h"
@@ -195,6 +196,7 @@ absl::StatusOr<PlannedApply> PlanApply(const PatchRequest& request, const api::O
   write.object.reset(resource.prototype->New());
   const absl::Status decoded = api::DecodeJson(applied.object.ToString(), write.object.get());
   if (!decoded.ok()) return api::BadRequest(decoded.message());
+  api::EndSleepIfScaledToZero(config, write.object.get());
   metav1::ObjectMeta* meta = api::MutableMetaOf(write.object.get());
   SKIFF_RETURN_IF_ERROR(CheckName(request, *meta));
   api::EncodeManagedFields(std::move(applied.managers), meta->mutable_managed_fields());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "api/service_sleep.h"
 #include "api/versions.h"
 #include "k8s.io/api/certificates/v1/generated.pb.h"
 
@@ -109,6 +110,11 @@ void DisownReplicas(const CustomVersion* custom, google::protobuf::Message* obje
 void RecordOwner(const Env& env, const std::string& manager, const std::string& subresource,
                  const google::protobuf::Message& old, google::protobuf::Message* now) {
   if (env.owners_settled) return;
+  // Sleep leaves the replica count with its owner, whose next apply would conflict otherwise.
+  if (api::HasAsleepReplicas(old) != api::HasAsleepReplicas(*now) &&
+      manager == "kube-controller-manager") {
+    return;
+  }
   if (env.written_as != nullptr &&
       now->GetDescriptor() != env.written_as->prototype->GetDescriptor()) {
     // Who writes in another version owns fields by the names that they have there.

@@ -12,6 +12,7 @@
 #include "api/json_value.h"
 #include "api/patch.h"
 #include "api/scale.h"
+#include "api/service_sleep.h"
 #include "api/versions.h"
 #include "apiserver/rest/apply.h"
 #include "apiserver/rest/claim_index.h"
@@ -552,7 +553,10 @@ absl::StatusOr<api::MessagePtr> Server::PatchedPart(const PatchRequest& request,
                                                     std::vector<std::string>* warnings) const {
   const api::ResourceInfo& resource = *request.resource;
   if (request.subresource != "scale") {
-    return ApplyPatch(current.message(), resource.kind, resource.api_version(), request, warnings);
+    auto made =
+        ApplyPatch(current.message(), resource.kind, resource.api_version(), request, warnings);
+    if (made.ok()) api::ApplySleepToPatch(current.message(), request.body, made->get());
+    return made;
   }
   if (request.custom == nullptr && !api::HasScale(resource)) {
     return api::MethodNotSupported(resource, "patch");

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/load_balancer.h"
+#include "api/service_sleep.h"
 #include "k8s.io/api/discovery/v1/generated.pb.h"
 
 namespace skiff::network {
@@ -24,6 +25,13 @@ std::map<std::string, std::set<std::string>> ReadyEndpointsByNode(
   return ready;
 }
 
+// Any node can hold a connection, and none would get one if all said that they have no endpoint.
+bool AwaitsConnection(const corev1::Service& service, const std::vector<api::ObjectPtr>& slices,
+                      IpFamily family) {
+  return api::HoldsConnections(api::SleepPhaseOf(service)) &&
+         ReadyEndpointsByNode(slices, family).empty();
+}
+
 bool ServiceHasFamily(const corev1::Service& service, IpFamily family) {
   const auto& families = service.spec().ip_families();
   if (families.empty()) return family == IpFamily::kIpv4;
@@ -38,7 +46,8 @@ void BalancerAgent::UpdateAnnouncer(const std::string& key, const api::ObjectPtr
   if (node_->layout().primary && api::IsBalancedOn(service, api::kOnPoolAddress)) {
     AnnouncedService announced{
         object, ParseIpv4(service.status().load_balancer().ingress(0).ip()).value_or(0), {}};
-    if (service.spec().external_traffic_policy() == "Local") {
+    if (service.spec().external_traffic_policy() == "Local" &&
+        !AwaitsConnection(service, slices, IpFamily::kIpv4)) {
       announced.nodes.emplace();
       for (const auto& [name, ready] : ReadyEndpointsByNode(slices, IpFamily::kIpv4)) {
         announced.nodes->insert(name);
@@ -79,7 +88,9 @@ std::vector<PortRoute> BalancerAgent::Update(const std::string& key, const api::
   }
   HealthCheckServer& server = *health_checks_[check];
   server.Report(service.metadata(),
-                ReadyEndpointsByNode(slices, layout.family())[layout.node_name].size());
+                AwaitsConnection(service, slices, layout.family())
+                    ? 1
+                    : ReadyEndpointsByNode(slices, layout.family())[layout.node_name].size());
   return RoutesOfHealthCheck(static_cast<uint16_t>(port), {layout.router(), server.port()}, layout);
 }
 

@@ -13,8 +13,8 @@
 
 #include "network/dns/forwarder.h"
 #include "network/dns/sockets.h"
-#include "network/egress/acceptor.h"
 #include "network/egress/filtered_pod.h"
+#include "network/sockets/acceptor.h"
 
 namespace skiff::network::egress {
 

@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "network/egress/acceptor.h"
 #include "network/egress/relayed_connection.h"
+#include "network/sockets/acceptor.h"
 
 namespace skiff::network::egress {
 

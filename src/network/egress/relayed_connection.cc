@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/status.h"
-#include "network/egress/acceptor.h"
 #include "network/egress/client_hello.h"
+#include "network/sockets/acceptor.h"
 
 namespace skiff::network::egress {
 namespace {

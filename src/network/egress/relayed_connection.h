@@ -11,10 +11,10 @@
 
 #include "base/watched_socket.h"
 #include "network/dns/forwarder.h"
-#include "network/egress/byte_pump.h"
 #include "network/egress/filtered_pod.h"
 #include "network/egress/request_filter.h"
-#include "network/egress/socket_address.h"
+#include "network/sockets/byte_pump.h"
+#include "network/sockets/socket_address.h"
 
 namespace skiff::network::egress {
 

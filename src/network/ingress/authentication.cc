@@ -29,8 +29,8 @@ std::string BasicCredentials(const Head& request) {
 
 // Returns the endpoints of the route that serves `target` on the request's own host, and applies
 // that route's rewrite to `target`.
-absl::StatusOr<const EndpointGroup*> OwnHostServer(const RouteTable& table, const Request& request,
-                                                   std::string* target) {
+absl::StatusOr<EndpointWait::Group> OwnHostServer(const RouteTable& table, const Request& request,
+                                                  std::string* target) {
   const Head head{.method = "GET", .target = *target, .authority = request.head.authority};
   Client client = request.client;
   client.https = true;  // It never leaves the proxy, so it needs no redirect.
@@ -40,20 +40,22 @@ absl::StatusOr<const EndpointGroup*> OwnHostServer(const RouteTable& table, cons
     return absl::NotFoundError("no Ingress serves its path over HTTP/1.1 without authentication");
   }
   if (!routing.target.empty()) *target = routing.target;
-  return routing.route->backend.get();
+  return routing.route->backend;
 }
 
+// Sets `group` if the server is a Service. The caller then chooses the endpoint.
 absl::StatusOr<http::ClientRequest> MakeSubrequest(const RouteTable& table,
                                                    const RoutePolicy& policy,
-                                                   const Request& request) {
+                                                   const Request& request,
+                                                   EndpointWait::Group* group) {
   const ExternalAuth& auth = *policy.external_auth;
   std::string target = auth.target.Expand(request);
   absl::string_view authority = auth.authority;
-  const EndpointGroup* group = auth.service.get();
+  *group = auth.service;
   if (auth.server == ExternalAuth::Server::kOwnHost) {
-    const absl::StatusOr<const EndpointGroup*> own = OwnHostServer(table, request, &target);
+    const absl::StatusOr<EndpointWait::Group> own = OwnHostServer(table, request, &target);
     if (!own.ok()) return own.status();
-    group = *own;
+    *group = *own;
     authority = request.head.authority;
   }
   http::ClientRequest out{.method = auth.method,
@@ -62,11 +64,8 @@ absl::StatusOr<http::ClientRequest> MakeSubrequest(const RouteTable& table,
                           .max_body_bytes = kMaxAuthResponseBytes,
                           .refuse_local_addresses = true};
   bool tls = auth.tls;
-  if (group != nullptr) {
-    if (group->endpoints.empty()) return absl::UnavailableError("it has no ready endpoint");
-    const Endpoint& endpoint = group->endpoints[group->next++ % group->endpoints.size()];
-    out.connect_to = endpoint.ip().WithPort(endpoint.port);
-    tls = group->protocol.tls;
+  if (*group != nullptr) {
+    tls = (*group)->protocol.tls;
     out.tls = http::ClientTls{.insecure = true};  // As with all endpoints.
   }
   out.url = absl::StrCat(tls ? "https://" : "http://", authority, target);
@@ -91,7 +90,7 @@ Authentication::Authentication(ProxyLoop* loop, std::shared_ptr<const RoutePolic
     }
   }
   if (policy_->external_auth) {
-    subrequest_ = MakeSubrequest(loop->routes(), *policy_, request);
+    subrequest_ = MakeSubrequest(loop->routes(), *policy_, request, &server_);
     sign_in_ = policy_->external_auth->sign_in.Expand(request);
   }
 }
@@ -110,6 +109,7 @@ void Authentication::Start(Callback done) {
 
 void Authentication::Cancel() {
   done_ = nullptr;
+  server_wait_.reset();
   if (call_ != 0) loop_->auth_client()->Cancel(std::exchange(call_, 0));
   for (RequestLimiter::Slot& slot : slots_) slot.reset();
 }
@@ -127,9 +127,24 @@ void Authentication::OnPassword(PasswordChecker::Result result) {
 
 void Authentication::AskServer() {
   if (!subrequest_.ok()) {
-    return Fail(absl::IsUnavailable(subrequest_.status()) ? 503 : 500,
-                absl::StrCat("auth-url: ", subrequest_.status().message()));
+    return Fail(500, absl::StrCat("auth-url: ", subrequest_.status().message()));
   }
+  if (server_ == nullptr) return SendSubrequest();
+  if (server_->gate == nullptr) return OnEndpoints(server_);
+  server_wait_ = std::make_shared<EndpointWait>(server_, loop_->executor());
+  server_wait_->Start([this](const auto& group) { OnEndpoints(group); });
+}
+
+void Authentication::OnEndpoints(const absl::StatusOr<EndpointWait::Group>& group) {
+  if (!group.ok()) return Fail(503, absl::StrCat("auth-url: ", group.status().message()));
+  const std::vector<Endpoint>& endpoints = (*group)->endpoints;
+  if (endpoints.empty()) return Fail(503, "auth-url: it has no ready endpoint");
+  const Endpoint& endpoint = endpoints[(*group)->next++ % endpoints.size()];
+  subrequest_->connect_to = endpoint.ip().WithPort(endpoint.port);
+  SendSubrequest();
+}
+
+void Authentication::SendSubrequest() {
   // Each call has a socket. A slow server gets half of them at most.
   slots_[0] = loop_->limiter()->Acquire("auth", "", ShareOfOpenFiles(16));
   slots_[1] = loop_->limiter()->Acquire("auth", policy_->ingress, ShareOfOpenFiles(32));

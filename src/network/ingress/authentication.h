@@ -8,6 +8,7 @@
 #include <string>
 
 #include "http/async_client.h"
+#include "network/ingress/endpoint_wait.h"
 #include "network/ingress/password_checker.h"
 #include "network/ingress/request_limiter.h"
 #include "network/ingress/route_table.h"
@@ -39,6 +40,8 @@ class Authentication : public std::enable_shared_from_this<Authentication> {
  private:
   void OnPassword(PasswordChecker::Result result);
   void AskServer();
+  void OnEndpoints(const absl::StatusOr<EndpointWait::Group>& group);
+  void SendSubrequest();
   void OnServer(const absl::StatusOr<http::ClientResponse>& response);
   void Fail(int status, absl::string_view cause);
   void Finish(AuthVerdict verdict);
@@ -49,6 +52,8 @@ class Authentication : public std::enable_shared_from_this<Authentication> {
   std::string user_;
   std::string password_;
   absl::StatusOr<http::ClientRequest> subrequest_;
+  EndpointWait::Group server_;  // Null if the server is not a Service.
+  std::shared_ptr<EndpointWait> server_wait_;
   std::string sign_in_;
   http::AsyncClient::RequestId call_ = 0;
   RequestLimiter::Slot slots_[2];

@@ -68,8 +68,10 @@ void EndpointChoice::Choose(const Route& route, const Request& request, Rng* rng
     if (!cookie_value_.empty() && FollowCookie(route)) return;
   }
   const Canary* const canary = route.canary.get();
-  const bool to_canary = canary != nullptr && !canary->backend->endpoints.empty() &&
-                         GoesToCanary(canary->rule, request.head.fields, rng);
+  const bool to_canary =
+      canary != nullptr &&
+      (!canary->backend->endpoints.empty() || canary->backend->gate != nullptr) &&
+      GoesToCanary(canary->rule, request.head.fields, rng);
   group_ = to_canary ? canary->backend : route.backend;
   const std::vector<Endpoint>& endpoints = group_->endpoints;
   if (endpoints.size() <= 1) return;
@@ -83,6 +85,12 @@ void EndpointChoice::Choose(const Route& route, const Request& request, Rng* rng
     return EndpointHash(key, a) < EndpointHash(key, b);
   };
   turn_ = static_cast<uint32_t>(absl::c_max_element(endpoints, by_hash) - endpoints.begin());
+}
+
+void EndpointChoice::SetGroup(std::shared_ptr<const EndpointGroup> group) {
+  if (group == group_) return;
+  group_ = std::move(group);
+  turn_ = group_->next;
 }
 
 Endpoint EndpointChoice::Next() {

@@ -16,6 +16,9 @@ class EndpointChoice {
  public:
   // Call it once, and first. The route has a back end.
   void Choose(const Route& route, const Request& request, Rng* rng);
+  const std::shared_ptr<const EndpointGroup>& group() const { return group_; }
+  // Continues with other endpoints of the same Service.
+  void SetGroup(std::shared_ptr<const EndpointGroup> group);
   bool empty() const { return group_->endpoints.empty(); }
   BackendProtocol protocol() const { return group_->protocol; }
   // Returns the endpoint of the next attempt. The choice is not empty.

@@ -161,9 +161,10 @@ class IngressController::Reconciler {
     }
     if (!services_.synced() || !slices_.synced() || AwaitsSecrets()) return;
     const api::AddOns& options = *add_ons_->add_ons();
-    BuiltRoutes built = BuildRoutes(
-        served_, {services_.objects(), slices_.objects(), secrets_.certificates(),
-                  passwords_.Secrets(), node_.cluster_domain, options.ingress_exclusive_hosts});
+    BuiltRoutes built =
+        BuildRoutes(served_, {services_.objects(), slices_.objects(), secrets_.certificates(),
+                              passwords_.Secrets(), node_.cluster_domain,
+                              options.ingress_exclusive_hosts, node_.gate_of});
     for (const auto& trusted : options.ingress_trusted_proxies) {
       if (const auto range = ClientRange::Parse(trusted.ToString())) {
         built.table->trusted_proxies.push_back(*range);

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/uv_executor.h"
 #include "client/informer.h"
+#include "network/wake/service_gate.h"
 
 namespace skiff::network::ingress {
 
@@ -21,6 +22,7 @@ struct IngressNode {
   std::string state_dir;  // Holds large request bodies, in files without names.
   std::string cluster_domain;
   bool ipv6 = false;  // Whether the cluster has IPv6. The proxy then listens in both families.
+  GateFinder gate_of = nullptr;
 };
 
 class IngressController {

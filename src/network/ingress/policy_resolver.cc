@@ -90,6 +90,10 @@ absl::StatusOr<std::shared_ptr<const EndpointGroup>> PolicyResolver::Group(
     }
     group->protocol = *protocol;
     group->salt = Fnv1a(found->second->meta().uid());
+    if (inputs_->gate_of && api::HasIdleTime(found->second->meta())) {
+      group->gate = inputs_->gate_of(service);
+      group->port_name = port->name();
+    }
   }
   return std::shared_ptr<const EndpointGroup>(group);
 }

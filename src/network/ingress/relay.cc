@@ -56,14 +56,14 @@ void Relay::Start(const Peer& peer, const Head& head) {
     spool_ = loop_->MakeSpool();
   }
   if (!routing.needs_authentication) return Proceed();
-  authenticating_ = true;
+  waiting_ = true;
   PauseRequest(head.has_body);
   authentication_ = std::make_shared<Authentication>(loop_, policy_, request);
   authentication_->Start([this](AuthVerdict verdict) { OnVerdict(std::move(verdict)); });
 }
 
 void Relay::OnVerdict(AuthVerdict verdict) {
-  authenticating_ = false;
+  waiting_ = false;
   for (auto& [name, value] : verdict.to_client) editor_.Add(std::move(name), std::move(value));
   for (std::string& cookie : verdict.cookies) {
     editor_.Add("Set-Cookie", std::move(cookie), !policy_->external_auth->always_set_cookie);
@@ -73,7 +73,21 @@ void Relay::OnVerdict(AuthVerdict verdict) {
   Proceed();
 }
 
+void Relay::OnEndpoints(const absl::StatusOr<EndpointWait::Group>& group) {
+  waiting_ = false;
+  if (!group.ok()) return Respond(503, group.status().message());
+  endpoints_.SetGroup(*group);
+  Proceed();
+}
+
 void Relay::Proceed() {
+  if (endpoints_.group()->gate != nullptr && endpoint_wait_ == nullptr) {
+    waiting_ = true;
+    endpoint_wait_ = std::make_shared<EndpointWait>(endpoints_.group(), loop_->executor());
+    endpoint_wait_->Start([this](const auto& group) { OnEndpoints(group); });
+    if (waiting_) PauseRequest(!request_ended_);
+    return;
+  }
   if (endpoints_.empty()) return Respond(503, "the Service has no ready endpoint");
   if (expects_continue_) client_->SendResponse({.status = 100});
   spool_ == nullptr || request_ended_ ? SendRequest() : PauseRequest(false);
@@ -143,7 +157,7 @@ void Relay::OnRequestEnd(const Fields& trailers) {
   for (const Field& field : trailers) {
     if (!IsReservedField(*policy_, field.name)) trailers_.emplace_back(field.name, field.value);
   }
-  if (authenticating_) return;
+  if (waiting_) return;
   spool_ != nullptr ? SendRequest() : SendRequestEnd();
 }
 
@@ -223,7 +237,7 @@ void Relay::OnEndpointFailure(Failure failure) {
 }
 
 void Relay::CheckDeadline(uint64_t now_ms) {
-  if (authenticating_ || (endpoint_ != nullptr && !endpoint_->connected())) {
+  if (waiting_ || (endpoint_ != nullptr && !endpoint_->connected())) {
     progress_ms_ = now_ms;  // Each has a deadline of its own.
     return;
   }
@@ -264,6 +278,7 @@ void Relay::Respond(int status, absl::string_view text) {
 
 void Relay::Finish() {
   if (authentication_ != nullptr) authentication_->Cancel();
+  endpoint_wait_.reset();
   rate_slot_.reset();
   DropUnsentBody(&unsent_body_);
   if (endpoint_ != nullptr) std::exchange(endpoint_, nullptr)->Release();

@@ -12,6 +12,7 @@
 #include "network/ingress/authentication.h"
 #include "network/ingress/body_spool.h"
 #include "network/ingress/endpoint_choice.h"
+#include "network/ingress/endpoint_wait.h"
 #include "network/ingress/forwarded_head.h"
 #include "network/ingress/response_editor.h"
 
@@ -61,6 +62,7 @@ class Relay {
 
   void OnVerdict(AuthVerdict verdict);
   void Proceed();
+  void OnEndpoints(const absl::StatusOr<EndpointWait::Group>& group);
   void SendRequest();
   void SendMore();
   void SendRequestEnd();
@@ -90,6 +92,7 @@ class Relay {
   ResponseEditor editor_;
   RequestLimiter::Slot rate_slot_;
   std::shared_ptr<Authentication> authentication_;
+  std::shared_ptr<EndpointWait> endpoint_wait_;
   std::unique_ptr<BodySpool> spool_;  // If set, it has the whole body.
   std::string unsent_body_;           // Kept until the endpoint is connected, for another attempt.
   OwnedFields trailers_;
@@ -98,7 +101,7 @@ class Relay {
   uint64_t progress_ms_ = 0;
   int attempts_ = 0;
   bool head_request_ = false;
-  bool authenticating_ = false;
+  bool waiting_ = false;  // For authentication, or for a Service to wake.
   bool expects_continue_ = false;
   bool request_ended_ = false;
   bool sent_end_ = false;

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "network/ingress/annotations.h"
 #include "network/ingress/route_table.h"
+#include "network/wake/service_gate.h"
 
 namespace skiff::network::ingress {
 
@@ -26,6 +27,7 @@ struct RouteInputs {
   ObjectsByKey password_secrets;
   std::string cluster_domain;
   bool exclusive_hosts = false;
+  GateFinder gate_of = nullptr;  // If null, no Service sleeps.
 };
 
 struct BuiltRoutes {

@@ -19,6 +19,10 @@ namespace re2 {
 class RE2;
 }  // namespace re2
 
+namespace skiff::network {
+class ServiceGate;
+}  // namespace skiff::network
+
 namespace skiff::network::ingress {
 
 struct BackendProtocol {
@@ -43,6 +47,9 @@ struct EndpointGroup {
   BackendProtocol protocol;
   uint64_t salt = 0;                       // The same on all nodes, and different for each Service.
   mutable std::atomic<uint32_t> next = 0;  // For round robin.
+  // For a Service with an idle time. Requests then take their endpoints from an EndpointWait.
+  std::shared_ptr<ServiceGate> gate;
+  std::string port_name;
 };
 
 struct RouteLimits {

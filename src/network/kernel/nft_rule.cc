@@ -165,6 +165,14 @@ NftRule& NftRule::VxlanId(uint32_t vni) {
   return Compare(BytesOf(big).substr(1), NftMatch::kIs);
 }
 
+NftRule& NftRule::IsRefusalFrom(uint16_t port) {
+  const uint16_t big = htons(port);
+  Protocol(IPPROTO_TCP).LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, 2, kFirstRegister);
+  Compare(BytesOf(big), NftMatch::kIs);
+  LoadPayload(NFT_PAYLOAD_TRANSPORT_HEADER, 4, 4, kFirstRegister);
+  return Compare(BytesOf(uint32_t{0}), NftMatch::kIs);
+}
+
 NftRule& NftRule::DestinationIsLocal() {
   Expression("fib", [&] {
     message_.PutBe32(NFTA_FIB_DREG, kFirstRegister).PutBe32(NFTA_FIB_FLAGS, NFTA_FIB_F_DADDR);
@@ -304,6 +312,14 @@ NftRule& NftRule::RememberDestination(const std::string& map, uint32_t timeout_s
   return Expression("dynset", [&] {
     message_.PutString(NFTA_DYNSET_SET_NAME, map).PutBe32(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
     message_.PutBe32(NFTA_DYNSET_SREG_KEY, kFirstRegister).PutBe32(NFTA_DYNSET_SREG_DATA, value);
+    message_.PutBe64(NFTA_DYNSET_TIMEOUT, uint64_t{timeout_seconds} * 1000);
+  });
+}
+
+NftRule& NftRule::Renew(const std::string& set, uint32_t timeout_seconds) {
+  return Expression("dynset", [&] {
+    message_.PutString(NFTA_DYNSET_SET_NAME, set).PutBe32(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
+    message_.PutBe32(NFTA_DYNSET_SREG_KEY, kFirstRegister);
     message_.PutBe64(NFTA_DYNSET_TIMEOUT, uint64_t{timeout_seconds} * 1000);
   });
 }

@@ -51,6 +51,8 @@ class NftRule {
   NftRule& FailsReversePath();
   // The VNI in the VXLAN header that follows the UDP header (RFC 7348, section 5).
   NftRule& VxlanId(uint32_t vni);
+  // tcp sport PORT tcp sequence 0, as in the reset that refuses a connection to a closed port.
+  NftRule& IsRefusalFrom(uint16_t port);
   NftRule& DestinationIsLocal();                        // fib daddr type local
   NftRule& WasDnatted(NftMatch match = NftMatch::kIs);  // ct status dnat
   NftRule& NewConnection();                             // ct state new
@@ -72,6 +74,8 @@ class NftRule {
   NftRule& DnatFrom(const std::string& map);            // dnat ip to KEY map @MAP
   // update @MAP { KEY timeout SECONDS : ip daddr . th dport }
   NftRule& RememberDestination(const std::string& map, uint32_t timeout_seconds);
+  // update @SET { KEY timeout SECONDS }
+  NftRule& Renew(const std::string& set, uint32_t timeout_seconds);
   NftRule& CountIn(const std::string& set);  // update @SET { KEY counter }
 
   // tcp flags syn tcp option maxseg size set rt mtu. The kernel never raises the value.

@@ -42,10 +42,11 @@ class PeerIndex {
   const Intervals& Destinations(const ParsedRule& rule) { return Resolve(rule, /*sources=*/false); }
   // The ports of cluster DNS that an egress rule allows.
   Intervals DnsPorts(const ParsedRule& rule) const;
+  // Whether one of the rule's selectors matches the pod.
+  bool Selects(const ParsedRule& rule, const corev1::Pod& pod) const;
 
  private:
   const Intervals& Resolve(const ParsedRule& rule, bool sources);
-  bool Selects(const ParsedRule& rule, const corev1::Pod& pod) const;
 
   const PolicyInputs& inputs_;
   const PolicyScope& node_;

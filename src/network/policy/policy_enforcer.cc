@@ -141,9 +141,21 @@ void PolicyEnforcer::Rebuild() {
   ScheduleSync();
 }
 
+PolicyVerdict PolicyEnforcer::Check(const PolicyQuery& query) {
+  if (disabled() || (policies_.synced() && parsed_.empty())) return PolicyVerdict::kAllowed;
+  if (!policies_.synced() || peers_ == nullptr || !peers_->synced()) return PolicyVerdict::kUnknown;
+  const IpFamily family = query.client.family();
+  if (!checks_.contains(family)) {
+    const PolicyScope scope = PolicyScopeOf(*node_->LayoutOf(family));
+    checks_.try_emplace(family, InputsFor(scope, links_->Numbers()), scope);
+  }
+  return checks_.at(family).Check(query);
+}
+
 void PolicyEnforcer::Admit(const std::string& pod_uid, uint32_t number,
                            std::function<void(absl::Status)> done) {
   admitted_.insert(pod_uid);
+  checks_.clear();
   const auto known = programmed_pods_.find(pod_uid);
   if ((disabled() && !enforcing_) || (known != programmed_pods_.end() && known->second == number)) {
     used_numbers_.insert(number);
@@ -185,6 +197,7 @@ void PolicyEnforcer::OnListed(const std::set<std::string>& pod_uids,
 }
 
 void PolicyEnforcer::ScheduleSync() {
+  checks_.clear();
   if (sync_timer_ != 0) return;
   sync_timer_ = loop_->PostAfter(absl::ZeroDuration(), [this] {
     sync_timer_ = 0;

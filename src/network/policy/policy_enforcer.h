@@ -21,6 +21,7 @@
 #include "client/add_ons_watch.h"
 #include "client/informer.h"
 #include "network/pod_links.h"
+#include "network/policy/connection_check.h"
 #include "network/policy/policy_table.h"
 
 namespace skiff::network {
@@ -38,6 +39,8 @@ class PolicyEnforcer {
   void Admit(const std::string& pod_uid, uint32_t number, std::function<void(absl::Status)> done);
   // Replaces the tables, after somebody else has changed one.
   void Rebuild();
+  // Returns the verdict on a connection that the node holds.
+  PolicyVerdict Check(const PolicyQuery& query);
 
  private:
   struct Admission {
@@ -84,6 +87,7 @@ class PolicyEnforcer {
   std::unique_ptr<PeerInformers> peers_;
 
   std::map<std::string, ParsedPolicy> parsed_;
+  std::map<IpFamily, ConnectionCheck> checks_;       // Built on demand; every change discards them.
   std::map<std::string, Admission> admissions_;      // By pod UID.
   std::map<std::string, uint32_t> programmed_pods_;  // Their numbers, by UID.
   std::set<std::string> admitted_;  // The UIDs of pods that Admit or an earlier process has seen.

@@ -134,6 +134,8 @@ void AddEgressChains(const NodeLayout& node, NftBatch* batch) {
   batch->AddBaseChain("input", "filter", NftHook::kInput, 0);
   batch->AddRule("input", batch->Rule().EstablishedConnection().Accept());
   batch->AddRule("input", batch->Rule().InputInterface(kAnyPodLink, NftMatch::kIsNot).Accept());
+  // The wake listener applies the policies itself (connection_check.h).
+  batch->AddRule("input", batch->Rule().WasDnatted().Port(kDestinationPort, kWakePort).Accept());
   // A link-local source has no group, so neighbour discovery is all that passes from one.
   if (node.is_v6()) {
     batch->AddRule(

@@ -87,6 +87,15 @@ PortEndpoints EndpointsOfPort(const corev1::ServicePort& port,
   return out;
 }
 
+void ApplySleepRouting(SleepRouting sleep, int port_index, const NodeLayout& node,
+                       PortEndpoints* endpoints) {
+  for (Balancing* balancing : {&endpoints->cluster, &endpoints->local}) {
+    if (sleep.held) *balancing = {.backends = {{node.router(), kWakePort}}, .held = true};
+    balancing->sleeper = sleep.sleeper;
+    balancing->port_index = static_cast<uint16_t>(port_index);
+  }
+}
+
 // Routes for a port on all of the node's addresses. The host address is this node's alone. The
 // machine's other addresses are shared with other programs, so the port is reserved first.
 void AddNodeRoutes(Frontend frontend, const Balancing& internal, const Balancing& external,
@@ -212,7 +221,7 @@ bool Balancing::Has(const Backend& backend) const {
 std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
                                        const std::vector<api::ObjectPtr>& slices,
                                        const std::optional<Backend>& builtin,
-                                       const NodeLayout& node) {
+                                       const NodeLayout& node, SleepRouting sleep) {
   const corev1::ServiceSpec& spec = service.spec();
   const std::optional<Ip> cluster_ip = ClusterIpInFamily(spec, node);
   std::vector<PortRoute> routes;
@@ -220,13 +229,15 @@ std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
       service.metadata().labels().count("service.kubernetes.io/service-proxy-name") != 0) {
     return routes;
   }
-  for (const corev1::ServicePort& port : spec.ports()) {
+  for (int index = 0; index < spec.ports_size(); ++index) {
+    const corev1::ServicePort& port = spec.ports(index);
     PortEndpoints endpoints = EndpointsOfPort(port, slices, node);
     if (builtin) endpoints.cluster = endpoints.local = {.backends = {*builtin}};
     if (spec.session_affinity() == "ClientIP") {
       endpoints.cluster.affinity_seconds = endpoints.local.affinity_seconds =
           spec.session_affinity_config().client_ip().timeout_seconds();
     }
+    if (sleep.sleeper != 0) ApplySleepRouting(sleep, index, node, &endpoints);
     const auto by_policy = [&](const std::string& policy) -> const Balancing& {
       return policy == "Local" ? endpoints.local : endpoints.cluster;
     };

@@ -43,6 +43,11 @@ struct Balancing {
   bool drop = false;
   // If set, connections from other clients are dropped (loadBalancerSourceRanges).
   std::optional<std::vector<IpPrefix>> sources = std::nullopt;
+  // For a Service with an idle time: the node's number for it, the index of the port in its spec,
+  // and whether the backend is the wake listener.
+  uint32_t sleeper = 0;
+  uint16_t port_index = 0;
+  bool held = false;
 
   bool Has(const Backend& backend) const;
   bool operator==(const Balancing&) const = default;
@@ -67,12 +72,17 @@ struct PortRoute {
 // port, external IP or load balancer may use it.
 bool IsPodOrServiceAddress(const Ip& address, const NodeLayout& node);
 
+struct SleepRouting {
+  uint32_t sleeper = 0;  // As in Balancing; 0 for other Services.
+  bool held = false;
+};
+
 // `slices` are the Service's EndpointSlices. If `builtin` is set, it is the only endpoint, whatever
 // the slices say: the API server and DNS are served by Skiff itself.
 std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
                                        const std::vector<api::ObjectPtr>& slices,
                                        const std::optional<Backend>& builtin,
-                                       const NodeLayout& node);
+                                       const NodeLayout& node, SleepRouting sleep = {});
 
 // The routes of a healthCheckNodePort, which `server` answers.
 std::vector<PortRoute> RoutesOfHealthCheck(uint16_t port, Backend server, const NodeLayout& node);

@@ -31,7 +31,8 @@ NftTuple ValueOf(const Backend& backend) {
 ProxyAction ActionOf(const Balancing& balancing) {
   const auto count = static_cast<uint32_t>(balancing.backends.size());
   // The clients of a single backend are remembered too, and stay with it when others are added.
-  return {count, count > 0 ? balancing.affinity_seconds : 0, balancing.drop, balancing.sources};
+  return {count, count > 0 ? balancing.affinity_seconds : 0, balancing.drop, balancing.sources,
+          balancing.sleeper != 0 && !balancing.held && count > 0};
 }
 
 }  // namespace
@@ -82,7 +83,12 @@ std::pair<const Balancing*, const Balancing*> ProxyTables::Winners(const Fronten
 }
 
 uint32_t ProxyTables::ActionNumber(const Balancing& balancing, Changes* changes) {
-  const auto [action, added] = actions_.emplace(ActionOf(balancing), actions_.size() + 1);
+  if (balancing.sleeper != 0 && !std::exchange(has_sleep_rules_, true)) {
+    AddSleepRules(*layout_, &changes->inside);
+  }
+  ProxyAction wanted = ActionOf(balancing);
+  const uint32_t number = (actions_.size() + 1) | (wanted.counted ? kCountedMark : 0);
+  const auto [action, added] = actions_.emplace(std::move(wanted), number);
   if (added) AddProxyAction(action->first, action->second, &changes->inside);
   return action->second;
 }
@@ -199,6 +205,7 @@ absl::Status ProxyTables::Flush() {
     entry_ports_.clear();
     entry_port_counts_.clear();
     actions_.clear();
+    has_sleep_rules_ = false;
     for (const auto& [frontend, owners] : owners_) dirty_.insert(frontend);
     changes.udp = changes.host_udp = flushed_ || !node_->created();
   }
@@ -231,6 +238,23 @@ absl::Status ProxyTables::Commit(Changes* changes) {
   if (changes->udp) SKIFF_RETURN_IF_ERROR(DeleteStaleFlows());
   if (changes->host_udp) SKIFF_RETURN_IF_ERROR(DeleteStaleHostFlows());
   return absl::OkStatus();
+}
+
+const Balancing* ProxyTables::Programmed(const Frontend& frontend) const {
+  const auto found = programmed_.find(frontend);
+  return found == programmed_.end() ? nullptr : &found->second;
+}
+
+void ProxyTables::RememberAffinity(const Ip& client, const Frontend& frontend,
+                                   const Backend& backend) {
+  const Balancing* const balancing = Programmed(frontend);
+  if (balancing == nullptr || balancing->affinity_seconds == 0 || !balancing->Has(backend)) return;
+  NftBatch batch(kNodeTable, layout_->family());
+  batch.AddElement(kAffinityMap,
+                   {.key = NftTuple(NftTuple().Address(client).bytes() + KeyOf(frontend).bytes()),
+                    .value = ValueOf(backend),
+                    .timeout_ms = uint64_t{balancing->affinity_seconds} * 1000});
+  batch.Commit(inside_).IgnoreError();  // It fails if the client has another backend.
 }
 
 bool ProxyTables::AffinityHolds(const NftElement& element) const {

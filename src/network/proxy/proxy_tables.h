@@ -40,6 +40,12 @@ class ProxyTables {
   // Returns the owners that have had a route left out since the last call, because all entry ports
   // were in use. A later flush publishes the route once one is free.
   std::set<std::string> TakeOwnersWithoutEntryPort() { return std::exchange(starved_owners_, {}); }
+  // Returns what the node's table does with a frontend, or null.
+  const Balancing* Programmed(const Frontend& frontend) const;
+  // Whether the last flush has succeeded, and the tables have not been changed by others since.
+  bool InForce() const { return !rebuild_; }
+  // Binds a client to a backend, unless it has one or the frontend has no session affinity.
+  void RememberAffinity(const Ip& client, const Frontend& frontend, const Backend& backend);
 
  private:
   struct Changes;
@@ -76,6 +82,7 @@ class ProxyTables {
   std::set<Frontend> starved_;                     // These wait for an entry port.
   std::set<std::string> starved_owners_;
   std::map<ProxyAction, uint32_t> actions_;
+  bool has_sleep_rules_ = false;
   std::set<Ip> programmed_peers_;
 };
 

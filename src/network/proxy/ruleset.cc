@@ -152,10 +152,24 @@ void ResetNodeTable(const NodeLayout& node, NftBatch* batch) {
                           .Snat(node.router()));
 }
 
+void AddSleepRules(const NodeLayout& node, NftBatch* batch) {
+  using enum NftType;
+  constexpr int kBeforeConntrack = -300;
+  constexpr uint32_t kMaxRecentFrontends = 262144;
+  batch->AddSet({.name = kRecentFrontendsSet,
+                 .key = {kAddress, kProtocol, kPort},
+                 .dynamic_size = kMaxRecentFrontends});
+  // While Skiff restarts, clients repeat their first packet instead of being refused.
+  batch->AddBaseChain("await_listener", "filter", NftHook::kOutput, kBeforeConntrack);
+  batch->AddRule("await_listener",
+                 batch->Rule().Address(kSource, node.router()).IsRefusalFrom(kWakePort).Drop());
+}
+
 void AddProxyAction(const ProxyAction& action, uint32_t number, NftBatch* batch) {
   std::string chain = action.drop ? "drop_traffic" : absl::StrCat("pick_", action.backends);
   if (action.affinity_seconds != 0) absl::StrAppend(&chain, "_for_", action.affinity_seconds, "s");
   if (action.sources) absl::StrAppend(&chain, "_restricted_", number);
+  if (action.counted) absl::StrAppend(&chain, "_counted");
   batch->AddChain(chain);
   batch->AddElement(kActionsMap, {.key = NftTuple().Mark(number), .chain = chain});
   if (action.sources) {
@@ -171,17 +185,26 @@ void AddProxyAction(const ProxyAction& action, uint32_t number, NftBatch* batch)
     batch->AddRule(chain, action.drop ? batch->Rule().Drop() : batch->Rule().Goto("refuse"));
     return;
   }
+  // That chain runs in postrouting, so a connection that a policy has dropped does not count.
+  const std::string remember = "remember_" + chain;
+  if (action.affinity_seconds != 0 || action.counted) {
+    batch->AddChain(remember);
+    batch->AddElement(kRememberMap, {.key = NftTuple().Mark(number), .chain = remember});
+  }
+  if (action.counted) {
+    batch->AddRule(remember,
+                   batch->Rule()
+                       .Load({NftField::kOriginalAddress, kProtocolField, NftField::kOriginalPort})
+                       .Renew(kRecentFrontendsSet, kRecentSeconds));
+  }
   if (action.affinity_seconds != 0) {
     batch->AddRule(chain, batch->Rule()
                               .Load({kSource, kDestination, kProtocolField, kPortField})
                               .DnatFrom(kAffinityMap));
-    const std::string remember = "remember_" + chain;
-    batch->AddChain(remember);
     batch->AddRule(remember, batch->Rule()
                                  .Load({kSource, NftField::kOriginalAddress, kProtocolField,
                                         NftField::kOriginalPort})
                                  .RememberDestination(kAffinityMap, action.affinity_seconds));
-    batch->AddElement(kRememberMap, {.key = NftTuple().Mark(number), .chain = remember});
   }
   batch->AddRule(chain, batch->Rule()
                             .Load({kDestination, kProtocolField, kPortField})

@@ -31,18 +31,28 @@ inline constexpr char kLoopbackPortsSet[] = "loopback_ports";
 // With direct routing, the host's table has the first address of each direct peer's pod subnet.
 inline constexpr char kDirectPeersSet[] = "direct_peers";
 
+// For Services with an idle time: the frontends that have had a new connection within
+// kRecentSeconds, and a bit in the action number, which becomes the mark of those connections.
+inline constexpr char kRecentFrontendsSet[] = "recent_frontends";
+inline constexpr uint32_t kRecentSeconds = 60;
+inline constexpr uint32_t kCountedMark = 1 << 30;
+
 // What is done with a new connection. All frontends with the same action share one chain.
 struct ProxyAction {
   uint32_t backends = 0;
   uint32_t affinity_seconds = 0;
   bool drop = false;
   std::optional<std::vector<IpPrefix>> sources = std::nullopt;  // If set, the only clients.
+  bool counted = false;  // It needs AddSleepRules, and a number with kCountedMark.
   auto operator<=>(const ProxyAction&) const = default;
 };
 
 // Each replaces the table with one whose maps are empty.
 void ResetNodeTable(const NodeLayout& node, NftBatch* batch);
 void ResetHostTable(const NodeLayout& node, const std::string& host_link, NftBatch* batch);
+
+// Adds to the node's table what Services with an idle time need.
+void AddSleepRules(const NodeLayout& node, NftBatch* batch);
 
 // Adds the chains of an action to the node's table, under a number that is not in use and not 0.
 void AddProxyAction(const ProxyAction& action, uint32_t number, NftBatch* batch);

@@ -59,6 +59,22 @@ void ServiceProxy::SetBuiltinBackend(const std::string& service, Backend backend
   ScheduleSync();
 }
 
+const Balancing* ServiceProxy::Programmed(const Frontend& frontend) const {
+  for (const Family& family : families_) {
+    if (const Balancing* found = family.tables.Programmed(frontend)) return found;
+  }
+  return nullptr;
+}
+
+bool ServiceProxy::InForce() const {
+  return std::ranges::all_of(families_, [](const Family& one) { return one.tables.InForce(); });
+}
+
+void ServiceProxy::RememberAffinity(const Ip& client, const Frontend& frontend,
+                                    const Backend& backend) {
+  for (Family& family : families_) family.tables.RememberAffinity(client, frontend, backend);
+}
+
 void ServiceProxy::Rebuild() {
   for (Family& family : families_) family.tables.Invalidate();
   ScheduleSync();
@@ -144,6 +160,8 @@ void ServiceProxy::SyncService(const std::string& key) {
       service != nullptr && found != slices_of_service_.end()) {
     for (const std::string& slice : found->second) slices.push_back(slices_.Get(slice));
   }
+  const Steering steering = steer_ ? steer_(key, service, &slices) : Steering();
+  if (steering.retry) dirty_services_.insert(key);
   const std::string owner = "services/" + key;
   for (Family& family : families_) {
     std::vector<PortRoute> routes;
@@ -152,7 +170,8 @@ void ServiceProxy::SyncService(const std::string& key) {
       if (const auto found = family.builtin.find(key); found != family.builtin.end()) {
         builtin = found->second;
       }
-      routes = RoutesOfService(service->As<corev1::Service>(), slices, builtin, family.layout);
+      routes = RoutesOfService(service->As<corev1::Service>(), slices, builtin, family.layout,
+                               {steering.sleeper, steering.held.contains(family.layout.family())});
     }
     if (extend_) {
       for (PortRoute& route : extend_(key, service, slices, family.layout)) {

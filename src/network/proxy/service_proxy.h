@@ -35,6 +35,19 @@ class ServiceProxy {
       const std::string& key, const api::ObjectPtr& service,
       const std::vector<api::ObjectPtr>& slices, const NodeLayout& layout)>;
   void SetExtension(Extension extend) { extend_ = std::move(extend); }
+  // `steer` is called with every changed Service, null if it is gone. It may remove slices.
+  struct Steering {
+    uint32_t sleeper = 0;          // As in Balancing.
+    std::set<IpFamily> held = {};  // The families in which the wake listener gets the traffic.
+    bool retry = false;            // Asks for another call after a while.
+  };
+  using Steer = std::function<Steering(const std::string& key, const api::ObjectPtr& service,
+                                       std::vector<api::ObjectPtr>* slices)>;
+  void SetSteering(Steer steer) { steer_ = std::move(steer); }
+  // These three are those of ProxyTables.
+  const Balancing* Programmed(const Frontend& frontend) const;
+  bool InForce() const;
+  void RememberAffinity(const Ip& client, const Frontend& frontend, const Backend& backend);
   // Replaces the tables, after somebody else has changed them.
   void Rebuild();
   // Computes all routes again, after the node's address has changed.
@@ -71,6 +84,7 @@ class ServiceProxy {
   const Logger logger_;
   const std::function<void()> programmed_;
   Extension extend_;
+  Steer steer_;
   client::Informer services_;
   client::Informer slices_;
   client::Informer pods_;

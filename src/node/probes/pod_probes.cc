@@ -5,6 +5,7 @@
 #include "api/containers.h"
 #include "node/config/pod_rules.h"
 #include "node/probes/handlers.h"
+#include "node/probes/listening_ports.h"
 
 namespace skiff::node {
 namespace {
@@ -69,7 +70,10 @@ void PodProbes::Probe(const std::string& uid, PodRecord& pod, const corev1::Cont
       container.has_readiness_probe() ? &container.readiness_probe() : nullptr;
   const auto* image = readiness == nullptr ? image_checks_.Find(uid, pod, *state) : nullptr;
   if (image != nullptr && image->probe) readiness = &*image->probe;
-  if (readiness != nullptr || (image != nullptr && image->pending)) {
+  const bool has_readiness = readiness != nullptr || (image != nullptr && image->pending);
+  const bool awaits_ports = !has_readiness && &container == ContainerOfListeningCheck(typed) &&
+                            pod.runtime->RunsProcesses();
+  if (has_readiness || awaits_ports) {
     pod.ready.emplace(name, known && said->ready());
   } else {
     pod.ready.erase(name);
@@ -83,6 +87,7 @@ void PodProbes::Probe(const std::string& uid, PodRecord& pod, const corev1::Cont
   if (readiness != nullptr) {
     StartProber(uid, pod, prefix + "readiness", ProbeKind::kReadiness, *readiness, container);
   }
+  if (awaits_ports) StartListeningCheck(uid, pod, prefix + "ports", name);
   if (container.has_liveness_probe()) {
     StartProber(uid, pod, prefix + "liveness", ProbeKind::kLiveness, container.liveness_probe(),
                 container);
@@ -140,6 +145,26 @@ void PodProbes::StartProber(const std::string& uid, PodRecord& pod, const std::s
         return answer.status();
       },
       std::move(listener));
+  if (WakesOnConnection(pod.object->As<corev1::Pod>())) slot->CheckEagerly();
+}
+
+// It runs like a startup probe that never gives up, and decides readiness.
+void PodProbes::StartListeningCheck(const std::string& uid, PodRecord& pod, const std::string& key,
+                                    const std::string& name) {
+  auto& slot = probers_[uid][key];
+  if (slot != nullptr) return;
+  corev1::Probe probe;
+  probe.set_failure_threshold(INT32_MAX);
+  Prober::Listener listener;
+  listener.opinion = [this, uid, name](bool healthy, const std::string&) {
+    OnOpinion(uid, name, ProbeKind::kReadiness, 0, healthy);
+  };
+  slot = std::make_unique<Prober>(
+      node_.loop, pool_, ProbeKind::kStartup, probe, absl::ZeroDuration(),
+      MakeListeningCheck(pod.object->As<corev1::Pod>(), pod.state->head_pid,
+                         FindContainer(pod.state, name)->started_at, &node_.loop->clock()),
+      std::move(listener));
+  slot->CheckEagerly();
 }
 
 void PodProbes::OnOpinion(const std::string& uid, const std::string& name, ProbeKind kind,

@@ -31,6 +31,8 @@ class PodProbes {
   void Probe(const std::string& uid, PodRecord& pod, const corev1::Container& container);
   void StartProber(const std::string& uid, PodRecord& pod, const std::string& key, ProbeKind kind,
                    const corev1::Probe& probe, const corev1::Container& container);
+  void StartListeningCheck(const std::string& uid, PodRecord& pod, const std::string& key,
+                           const std::string& name);
   void OnOpinion(const std::string& uid, const std::string& name, ProbeKind kind,
                  int64_t grace_seconds, bool healthy);
 

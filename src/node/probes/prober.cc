@@ -7,6 +7,8 @@ namespace {
 
 constexpr absl::Duration kFirstPause = absl::Milliseconds(100);
 constexpr int kMostEarly = 10;
+constexpr absl::Duration kShortestEagerPause = absl::Milliseconds(2);
+constexpr absl::Duration kLongestEagerPause = absl::Milliseconds(500);
 
 absl::Duration PeriodOf(const corev1::Probe& probe) {
   return absl::Seconds(std::max(probe.period_seconds(), 1));
@@ -92,6 +94,11 @@ void Prober::OnAnswer(const absl::Status& answer) {
     absl::Duration pause = std::max(due_ - loop_->clock().Monotonic(), absl::ZeroDuration());
     const bool hurries = kind_ != ProbeKind::kLiveness && !before && !healthy_ && !answer.ok();
     if (hurries && early_ < kMostEarly) pause = std::min(pause, kFirstPause * ++early_);
+    if (healthy_) eager_since_.reset();
+    if (eager_since_) {
+      const absl::Duration waited = loop_->clock().Monotonic() - *eager_since_;
+      pause = std::min(pause, std::clamp(waited / 8, kShortestEagerPause, kLongestEagerPause));
+    }
     Schedule(pause);
   }
   // Last, for the listener may end this prober.

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "api/types.h"
@@ -32,6 +33,10 @@ class Prober {
          std::function<absl::Status()> ask, Listener listener);
   ~Prober();
 
+  // For a pod that clients wait for: until the first success, the pauses are a small part of the
+  // time since the first check, whatever the period. Call it right after the constructor.
+  void CheckEagerly() { eager_since_ = due_; }
+
  private:
   void Schedule(absl::Duration delay);
   void Ask();
@@ -47,6 +52,7 @@ class Prober {
   bool done_ = false;
   absl::Duration due_;  // When the next asking that counts is.
   bool counts_ = true;  // The one under way does.
+  std::optional<absl::Duration> eager_since_;
   int successes_ = 0;
   int failures_ = 0;
   int early_ = 0;  // Askings between periods, for their pauses.

@@ -11,6 +11,7 @@ const RESOURCES = [
   'replicasets',
 ];
 const REVISION = 'deployment.kubernetes.io/revision';
+const ASLEEP_REPLICAS = 'skiff.dev/asleep-replicas';
 const MERGE = 'application/merge-patch+json';
 
 // All workloads, except for the ReplicaSets of Deployments.
@@ -30,7 +31,7 @@ export const podSelector = ({ kind, spec }) =>
   selectorText(kind === 'ReplicationController' ? { matchLabels: spec.selector } : spec.selector);
 
 export function workloadSummary(workload) {
-  const { kind, spec, status } = workload;
+  const { kind, metadata, spec, status } = workload;
   const [desired = 0, ready = 0, current = 0, updated = 0] =
     kind === 'DaemonSet'
       ? [
@@ -48,6 +49,7 @@ export function workloadSummary(workload) {
   if (spec.paused) return summary('Paused', 'idle');
   if (hasRollouts(workload) && updated < current) return summary('Updating', 'warn');
   if (current !== desired) return summary('Scaling', 'warn');
+  if (desired === 0 && metadata.annotations?.[ASLEEP_REPLICAS]) return summary('Asleep', 'idle');
   if (desired === 0) return summary('Stopped', 'idle');
   return ready < desired ? summary('Not ready', 'warn') : summary('Ready', 'good');
 }

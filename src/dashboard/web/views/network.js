@@ -1,5 +1,5 @@
 // Services and Ingresses.
-import { selectorText } from '../lib/resources.js';
+import { conditionOf, selectorText } from '../lib/resources.js';
 import { memoize, watch } from '../lib/sources.js';
 import { searched } from '../lib/state.js';
 import { detailPage, detailsCard } from '../ui/detail.js';
@@ -36,7 +36,11 @@ const readyByService = memoize(slices => {
   return ready;
 });
 
-function endpointsBadge({ metadata, spec }, slices) {
+function endpointsBadge(service, slices) {
+  const { metadata, spec } = service;
+  if (conditionOf(service, 'skiff.dev/Asleep')?.status === 'True') {
+    return badge({ text: 'Asleep', tone: 'idle' });
+  }
   if (slices.loading || slices.error || spec.type === 'ExternalName') return null;
   const ready = readyByService(slices.items).get(`${metadata.namespace}/${metadata.name}`)?.size;
   if (!ready && !spec.selector) return null; // Skiff's DNS, for one, needs no endpoints.

@@ -11,7 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "base/unique_fd.h"
 
-namespace skiff::network::egress {
+namespace skiff::network {
 
 // A pump has a pipe only while bytes wait in it, so that an idle connection holds none. There are
 // few, because no pod is charged for their memory.
@@ -73,4 +73,4 @@ class BytePump {
   size_t piped_ = 0;
 };
 
-}  // namespace skiff::network::egress
+}  // namespace skiff::network

@@ -11,7 +11,7 @@
 #include "base/ip_address.h"
 #include "network/kernel/netlink_socket.h"
 
-namespace skiff::network::egress {
+namespace skiff::network {
 
 struct Endpoint {
   Ip address;
@@ -27,4 +27,4 @@ struct Endpoint {
   }
 };
 
-}  // namespace skiff::network::egress
+}  // namespace skiff::network

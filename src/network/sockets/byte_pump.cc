@@ -1,4 +1,4 @@
-#include "network/egress/byte_pump.h"
+#include "network/sockets/byte_pump.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <utility>
 
-namespace skiff::network::egress {
+namespace skiff::network {
 namespace {
 
 constexpr int kPipeBytes = 1 << 20;
@@ -92,4 +92,4 @@ BytePump::State BytePump::Run(int source, int sink, const Inspector& inspector) 
   return state_ = stop.value_or(has_output() ? State::kNeedsRoom : State::kNeedsInput);
 }
 
-}  // namespace skiff::network::egress
+}  // namespace skiff::network

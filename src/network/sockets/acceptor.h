@@ -8,9 +8,9 @@
 
 #include "absl/status/statusor.h"
 #include "base/watched_socket.h"
-#include "network/egress/socket_address.h"
+#include "network/sockets/socket_address.h"
 
-namespace skiff::network::egress {
+namespace skiff::network {
 
 class Acceptor {
  public:
@@ -36,4 +36,4 @@ class Acceptor {
 // Makes the close of a TCP socket send a reset, or with false end it in order again.
 void ResetOnClose(int socket, bool reset = true);
 
-}  // namespace skiff::network::egress
+}  // namespace skiff::network

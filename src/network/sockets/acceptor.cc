@@ -1,4 +1,4 @@
-#include "network/egress/acceptor.h"
+#include "network/sockets/acceptor.h"
 
 #include <netinet/tcp.h>
 
@@ -6,13 +6,13 @@
 
 #include "base/status.h"
 
-namespace skiff::network::egress {
+namespace skiff::network {
 
 absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Open(UniqueFd bound, UvExecutor* loop,
                                                          Callback accepted) {
   const int on = 1;
   setsockopt(bound.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  if (listen(bound.get(), SOMAXCONN) != 0) return ErrnoStatus(errno, "listen for pods");
+  if (listen(bound.get(), SOMAXCONN) != 0) return ErrnoStatus(errno, "listen for connections");
   std::unique_ptr<Acceptor> out(new Acceptor(loop, std::move(accepted)));
   SKIFF_ASSIGN_OR_RETURN(
       out->socket_,
@@ -46,4 +46,4 @@ void ResetOnClose(int socket, bool reset) {
   setsockopt(socket, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
 }
 
-}  // namespace skiff::network::egress
+}  // namespace skiff::network
