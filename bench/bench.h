@@ -89,6 +89,7 @@ absl::StatusOr<Result> PythonJobs();
 absl::StatusOr<Result> PythonFirstJob(const Options& options);
 absl::StatusOr<Result> ImagePull(const Options& options);
 absl::StatusOr<Result> ImageCache(const Options& options);
+absl::StatusOr<Result> DockerfileRebuild(const Options& options);
 absl::StatusOr<Result> WorkerJoin(const Options& options);
 absl::StatusOr<Result> WorkerIdle();
 absl::StatusOr<Result> WorkerMesh();

@@ -53,6 +53,8 @@ constexpr Bench kBenches[] = {
     {"job-files-small", "a Job with 1 KiB in and out, beside release 2dbcdbce", &JobFilesSmall},
     {"image-cache", "an unchanged image definition until its Job starts, beside a loaded image",
      &ImageCache},
+    {"dockerfile-rebuild", "an unchanged Dockerfile of ten steps built again, beside buildah",
+     &DockerfileRebuild},
     {"image-pull", "an image pulled and unpacked, beside skopeo and umoci", &ImagePull},
     {"idle", "memory, CPU and wake-ups of skiff dev without pods", &Always<&Idle>},
     {"api-create", "pods created a second, beside etcd's puts", &ApiCreate},

@@ -636,12 +636,19 @@ SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_sp
 
 /* Builds an image, or finds it in the cache (docs/images.md); `*reference` gets a name that pods
  * can use. `definition` is JSON with either "registry" (a reference; "pullSecrets" may list
- * Secrets) or "rootfs" (the path of a directory or tar), and "steps", each one of
+ * Secrets), "rootfs" (the path of a directory or tar) or "dockerfile" (below; also with
+ * "pullSecrets"), and "steps", each one of
  *   {"run":[WORD…]}   {"aptInstall":[PACKAGE…]}   {"pipInstall":[PACKAGE…],"indexUrl":URL}
  *   {"copy":[SOURCE,DESTINATION]}   {"env":{NAME:VALUE}}   {"workdir":DIRECTORY}
  * The first three run as pods in `name_space`. They take "secrets":[NAME…] as variables, and
  * "network" as skiff_job_run does. "pipInstall" also takes files of this machine:
  * "requirements":[PATH…] and "wheels":[PATH…].
+ * "dockerfile" (docs/dockerfiles.md) has "context" (the path of a directory or tar), and optionally
+ *   "path" (in the context, or absolute) or "text", "target", "args":{NAME:VALUE},
+ *   "labels":{NAME:VALUE}, "secrets":{ID:BASE64}, "tags":[NAME…], "noCache":true, "pull":true,
+ *   "logins":{HOST:{"username","password","identityToken"}}; and for the pods of RUN "network"
+ *   ("none" or "host"), "hosts":{NAME:ADDRESS}, "podLabels":{KEY:VALUE}, "memoryBytes", "shmBytes".
+ * An error of the file names its line. UNSUPPORTED: the file needs a feature that Skiff lacks.
  * `on_progress` (may be NULL) gets text on a thread of the cluster: the steps, pulls, and the
  * output of commands. `*reference` is the caller's. INVALID: the definition; the message names the
  * member or step. CONFLICT: a step failed, and the message has its command and the end of its

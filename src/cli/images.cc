@@ -6,18 +6,23 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <filesystem>
 #include <iomanip>
 #include <iostream>
 #include <map>
 
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "base/read_file.h"
 #include "base/status.h"
 #include "base/uv_executor.h"
-#include "cli/compose/image_build.h"
 #include "cli/docker_login.h"
+#include "cli/dockerfile_build.h"
 #include "cli/running_cluster.h"
+#include "images/dockerfile/step_cache.h"
+#include "sdk/images/build_context.h"
 #include "sdk/images/image_inputs.h"
 #include "worker/nodes/images.h"
 
@@ -122,6 +127,17 @@ absl::Status WriteOutputFile(const std::string& path,
   return status;
 }
 
+// Reads standard input into `directory`. It is a context as a tar, or else a Dockerfile alone.
+absl::Status ReceiveContext(const std::string& directory, Dockerfile* settings) {
+  const std::string path = directory + "/Dockerfile";
+  SKIFF_RETURN_IF_ERROR(WriteOutputFile(path, [](int fd) {
+    return sdk::PackBuildInput(runtime::ReadFrom(STDIN_FILENO), fd).status();
+  }));
+  settings->context = sdk::IsTarFile(path) ? path : directory;
+  if (settings->path == "-") settings->path.clear();
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status ImageLoad(const ImageOptions& options) {
@@ -150,15 +166,38 @@ absl::Status ImageImport(const ImageOptions& options) {
 }
 
 absl::Status ImageBuild(const ImageOptions& options) {
-  compose::Build build;
-  SKIFF_ASSIGN_OR_RETURN(build.image, sdk::CheckNewImageName(options.name));
-  build.context = options.context;
-  build.dockerfile = options.file;
-  build.target = options.target;
-  build.arguments = options.arguments;
-  SKIFF_RETURN_IF_ERROR(compose::EnsureImage(build, options.data_dir, /*rebuild=*/true).status());
+  Dockerfile settings{.context = options.context,
+                      .path = options.file,
+                      .target = options.target,
+                      .args = BuildArgumentsOf(options.arguments),
+                      .no_cache = options.no_cache,
+                      .pull = options.pull,
+                      .network = options.network};
+  SKIFF_ASSIGN_OR_RETURN(settings.tags.emplace_back(), sdk::CheckNewImageName(options.name));
+  for (const std::string& label : options.labels) {
+    settings.labels.insert(absl::StrSplit(label, absl::MaxSplits('=', 1)));
+  }
+  for (const std::string& secret : options.secrets) {
+    SKIFF_RETURN_IF_ERROR(AddBuildSecret(secret, &settings));
+  }
   SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
-  return PrintStoredImage("built", *store, build.image);
+  std::unique_ptr<runtime::Staging> scratch;
+  if (options.context == "-") {
+    SKIFF_ASSIGN_OR_RETURN(scratch, store->NewStaging());
+    SKIFF_RETURN_IF_ERROR(ReceiveContext(scratch->path(), &settings));
+  } else if (options.file == "-") {
+    SKIFF_ASSIGN_OR_RETURN(settings.text, ReadDescriptorContents(STDIN_FILENO, "standard input"));
+    if (settings.text.empty()) return absl::InvalidArgumentError("standard input is empty");
+    settings.path.clear();
+  } else if (std::error_code error; std::filesystem::exists(options.file, error) &&
+                                    std::filesystem::is_directory(options.context, error) &&
+                                    !std::filesystem::equivalent(options.context, ".", error)) {
+    settings.path = std::filesystem::absolute(options.file, error);
+  }
+  SKIFF_ASSIGN_OR_RETURN(const runtime::Image image,
+                         BuildIntoStore(settings, store.get(), options.registries));
+  PrintImage("built", settings.tags[0], image);
+  return absl::OkStatus();
 }
 
 absl::Status ImageSave(const ImageOptions& options) {
@@ -205,6 +244,7 @@ absl::Status ImageList(const ImageOptions& options) {
             << "SIZE\n";
   for (const runtime::Image& image : store->List()) {
     for (const std::string& reference : ShownNames(image)) {
+      if (!options.all && images::IsCachedStep(reference)) continue;
       std::cout << std::left << std::setw(50) << reference + " " << std::setw(16)
                 << image.id.substr(7, 12) << image.size_bytes / 1024 << " KiB\n";
     }
@@ -248,6 +288,10 @@ absl::Status ImageRemove(const ImageOptions& options) {
 
 absl::Status ImagePrune(const ImageOptions& options) {
   SKIFF_ASSIGN_OR_RETURN(const auto store, OpenImagesOf(options.data_dir));
+  if (options.build_cache) {
+    SKIFF_ASSIGN_OR_RETURN(const int steps, PruneBuildCache(store.get()));
+    std::cout << "removed " << steps << " cached steps\n";
+  }
   SKIFF_ASSIGN_OR_RETURN(const std::vector<runtime::Image> removed, store->Prune(options.all));
   for (const runtime::Image& image : removed) {
     for (const std::string& name : ShownNames(image)) PrintImage("removed", name, image);

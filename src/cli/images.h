@@ -14,14 +14,20 @@ struct ImageOptions {
   std::string data_dir;
   std::string file;                    // load, import, save, build; "-" is a standard stream.
   std::string name;                    // load, import, build; push: the destination.
-  std::string registries;              // pull, push
+  std::string registries;              // build, pull, push
   std::vector<std::string> images;     // pull, rm, save
   std::string source;                  // push
-  bool all = false;                    // prune
+  bool all = false;                    // list, prune
   std::vector<std::string> command;    // import
   std::string context = ".";           // build
   std::string target;                  // build
   std::vector<std::string> arguments;  // build
+  std::vector<std::string> labels;     // build
+  std::vector<std::string> secrets;    // build
+  std::string network;                 // build
+  bool no_cache = false;               // build
+  bool pull = false;                   // build
+  bool build_cache = false;            // prune
 };
 
 absl::Status ImageLoad(const ImageOptions& options);

@@ -330,6 +330,22 @@ void AddPods(CLI::App& app, Arguments& args) {
   });
 }
 
+void AddBuildOptions(CLI::App* build, skiff::cli::ImageOptions* options) {
+  build->add_option("-t,--tag", options->name, "NAME[:TAG]")->required();
+  build->add_option("-f,--file", options->file, "Default: the context's Dockerfile");
+  build->add_option("--target", options->target, "The stage to build");
+  build->add_option("--build-arg", options->arguments, "NAME=VALUE")->allow_extra_args(false);
+  build->add_option("--label", options->labels, "NAME=VALUE")->allow_extra_args(false);
+  build->add_option("--secret", options->secrets, "id=ID,src=FILE or id=ID,env=NAME")
+      ->allow_extra_args(false);
+  build->add_option("--network", options->network, "Of RUN: default, none or host");
+  build->add_flag("--no-cache", options->no_cache, "Build every step again");
+  build->add_flag("--pull", options->pull, "Ask the registries for newer base images");
+  build->add_option("--registries", options->registries, kRegistriesHelp);
+  build->add_option("context", options->context,
+                    "A directory, a tar, or - for standard input. Default: the current directory");
+}
+
 void AddImages(CLI::App& app, Arguments& args) {
   const char* const help =
       "Default: $SKIFF_DATA_DIR, that of the running `skiff dev`, /var/lib/skiff";
@@ -352,13 +368,7 @@ void AddImages(CLI::App& app, Arguments& args) {
       ->required();
   import->add_option("name", args.image.name, "NAME[:TAG]")->required();
   import->add_option("words", args.image.command, "After --: the image's default command");
-  CLI::App* build =
-      add("build", "Build a Dockerfile with buildah, podman or docker", skiff::cli::ImageBuild);
-  build->add_option("-t,--tag", args.image.name, "NAME[:TAG]")->required();
-  build->add_option("-f,--file", args.image.file, "Default: the context's Dockerfile");
-  build->add_option("--target", args.image.target, "The stage to build");
-  build->add_option("--build-arg", args.image.arguments, "NAME=VALUE")->allow_extra_args(false);
-  build->add_option("context", args.image.context, "Default: the current directory");
+  AddBuildOptions(add("build", "Build a Dockerfile", skiff::cli::ImageBuild), &args.image);
   CLI::App* save =
       add("save", "Write images as an OCI and docker save archive", skiff::cli::ImageSave);
   save->add_option("-o,--output", args.image.file, "Default: standard output");
@@ -367,15 +377,19 @@ void AddImages(CLI::App& app, Arguments& args) {
   push->add_option("--registries", args.image.registries, kRegistriesHelp);
   push->add_option("image", args.image.source, "Its name or id")->required();
   push->add_option("destination", args.image.name, "HOST/NAME[:TAG]; default: the image's name");
-  add("list", "What is there", skiff::cli::ImageList)->alias("ls");
+  add("list", "What is there", skiff::cli::ImageList)
+      ->alias("ls")
+      ->add_flag("--all", args.image.all, "Also the cached steps of Dockerfiles");
   CLI::App* pull = add("pull", "Pull images from their registries", skiff::cli::ImagePull);
   pull->add_option("--registries", args.image.registries, kRegistriesHelp);
   pull->add_option("image", args.image.images, "[HOST/]NAME[:TAG][@DIGEST]")->required();
   add("rm", "Remove images", skiff::cli::ImageRemove)
       ->add_option("image", args.image.images, "Names or ids")
       ->required();
-  add("prune", "Remove the pulled images that no container uses", skiff::cli::ImagePrune)
-      ->add_flag("-a,--all", args.image.all, "Also the unused images that were loaded from files");
+  CLI::App* prune =
+      add("prune", "Remove the pulled images that no container uses", skiff::cli::ImagePrune);
+  prune->add_flag("-a,--all", args.image.all, "Also the unused images that were loaded from files");
+  prune->add_flag("--build-cache", args.image.build_cache, "Also the cache of Dockerfile builds");
 }
 
 void AddCompose(CLI::App& app, Arguments& args) {

@@ -129,6 +129,9 @@ class LocalCluster final : public ProcessBound,
   std::vector<HostLimitation> HostLimitations() const override;
   absl::StatusOr<std::shared_ptr<blobs::BlobStore>> Blobs() override;
 
+  // Valid until Close. `skiff image build` runs the commands of its own builds through it.
+  images::ImageService& images() const { return *parts_.images.service(); }
+
  private:
   class Acting;
   friend ObjectCalls;
@@ -208,7 +211,6 @@ class LocalCluster final : public ProcessBound,
   client::Client* client() const { return parts_.plane.host_client(); }
   Loop* front() const { return parts_.loops.front(); }
   client::NodeDirectory* AllNodes() const { return parts_.nodes.all(); }
-  images::ImageService& images() const { return *parts_.images.service(); }
   server::Members& members() const { return *parts_.plane.members(); }
   harness::Harness& harness() const { return *parts_.harness.get(); }
 

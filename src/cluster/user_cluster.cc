@@ -7,6 +7,7 @@
 #include "base/status.h"
 #include "cluster/local_cluster.h"
 #include "sdk/images/image_config.h"
+#include "sdk/images/image_definition.h"
 #include "sdk/pods/workload_pods.h"
 #include "sdk/sandboxes/pod_sandbox.h"
 #include "sdk/transport/user_blobs.h"
@@ -99,7 +100,7 @@ class LocalCluster::Acting final
                                          const ImageBuildOptions& options,
                                          absl::Duration timeout) override {
     return Enter([&](State& state) -> absl::StatusOr<std::string> {
-      SKIFF_RETURN_IF_ERROR(state.AuthorizeImages("builds", options.name_space));
+      SKIFF_RETURN_IF_ERROR(state.AuthorizeBuild(definition, options.name_space));
       return state.cluster->images().BuildImage(definition, options, timeout, state.Shared());
     });
   }
@@ -107,7 +108,7 @@ class LocalCluster::Acting final
       const ImageDefinition& definition, const ImageBuildOptions& options,
       std::function<void(absl::StatusOr<std::string>)> on_end) override {
     return Enter([&](State& state) -> Stream {
-      SKIFF_RETURN_IF_ERROR(state.AuthorizeImages("builds", options.name_space));
+      SKIFF_RETURN_IF_ERROR(state.AuthorizeBuild(definition, options.name_space));
       return state.cluster->images().StartImageBuild(definition, options, std::move(on_end),
                                                      state.Shared());
     });
@@ -221,6 +222,18 @@ class LocalCluster::Acting final
                                              .resource = resource,
                                              .name_space = name_space});
     }
+    absl::Status AuthorizeImageName(const std::string& name, const std::string& name_space) const {
+      SKIFF_ASSIGN_OR_RETURN(const std::string full, sdk::CheckNewImageName(name));
+      if (full.starts_with(sdk::ClusterRepository(name_space, ""))) return absl::OkStatus();
+      return AuthorizeImages("names", "");
+    }
+    absl::Status AuthorizeBuild(const ImageDefinition& definition,
+                                const std::string& name_space) const {
+      for (const std::string& tag : sdk::TagsOfDefinition(definition)) {
+        SKIFF_RETURN_IF_ERROR(AuthorizeImageName(tag, name_space));
+      }
+      return AuthorizeImages("builds", name_space);
+    }
     // Returns the query with the name of the authorized pod in place of a workload's.
     template <typename Query>
     absl::StatusOr<Query> AuthorizePod(const char* verb, const char* subresource, Query query) {
@@ -239,10 +252,7 @@ class LocalCluster::Acting final
     absl::StatusOr<std::string> SaveContainerImage(const ContainerImageQuery& query) {
       SKIFF_ASSIGN_OR_RETURN(const auto allowed, AuthorizePod("create", "image", query));
       if (!query.name.empty()) {
-        SKIFF_ASSIGN_OR_RETURN(const std::string name, sdk::CheckNewImageName(query.name));
-        if (!name.starts_with(sdk::ClusterRepository(query.name_space, ""))) {
-          SKIFF_RETURN_IF_ERROR(AuthorizeImages("names", ""));
-        }
+        SKIFF_RETURN_IF_ERROR(AuthorizeImageName(query.name, query.name_space));
       }
       return cluster->SaveContainerImage(allowed);
     }

@@ -1,1 +1,2 @@
-skiff_room(images DEPS skiff_sdk)
+add_subdirectory(dockerfile)
+skiff_room(images DEPS skiff_dockerfile skiff_sdk)

@@ -72,4 +72,14 @@ absl::StatusOr<std::string> SnapshotContainer(const ImageTask& task, const corev
   return config.Commit(task.store(), *staging, naming);
 }
 
+absl::StatusOr<std::string> ExportContainerChanges(const ImageTask& task, const corev1::Pod& pod,
+                                                   const std::string& container,
+                                                   const runtime::Staging& staging,
+                                                   const runtime::EntryFilter& filter) {
+  SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<StreamReader> reader,
+                         OpenExport(task, pod, container, ""));
+  SKIFF_RETURN_IF_ERROR(ReadExportedConfig(reader.get()).status());
+  return staging.AddNewLayer(reader->AsSource(), filter);
+}
+
 }  // namespace skiff::images

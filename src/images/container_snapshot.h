@@ -21,6 +21,7 @@ struct ImageTask {
   sdk::Objects* objects = nullptr;  // With the caller's rights.
   http::Cancellation* cancellation = nullptr;
   std::function<void(const std::string& text)> progress;  // Never empty.
+  bool is_trusted = true;  // False if it runs for a user whom RBAC limits.
 
   runtime::ImageStore* store() const { return puller->store(); }
 };
@@ -32,5 +33,11 @@ absl::StatusOr<std::string> SnapshotContainer(
     const ImageTask& task, const corev1::Pod& pod, const std::string& container,
     const std::string& description, const sdk::ImageNaming& naming,
     const std::function<void(sdk::ImageConfig*)>& edit = nullptr);
+
+// Adds only the container's changes to `staging`, and returns their diff ID. `filter` may be empty.
+absl::StatusOr<std::string> ExportContainerChanges(const ImageTask& task, const corev1::Pod& pod,
+                                                   const std::string& container,
+                                                   const runtime::Staging& staging,
+                                                   const runtime::EntryFilter& filter);
 
 }  // namespace skiff::images

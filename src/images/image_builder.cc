@@ -1,13 +1,14 @@
 #include "images/image_builder.h"
 
-#include <unistd.h>
-
 #include <filesystem>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "base/clock.h"
 #include "base/status.h"
+#include "images/base_image.h"
+#include "images/command_pod.h"
+#include "images/dockerfile/dockerfile_build.h"
 #include "images/image_step_pod.h"
 #include "node/config/registries_file.h"
 #include "runtime/image/copy_layer.h"
@@ -19,7 +20,6 @@
 namespace skiff::images {
 namespace {
 
-constexpr absl::Duration kBuildPullProgressInterval = absl::Seconds(1);
 constexpr absl::Duration kFlightCancellationInterval = absl::Milliseconds(50);
 
 // The base, or one step.
@@ -42,32 +42,33 @@ std::optional<std::string> CachedReference(const runtime::ImageStore& store,
   return std::nullopt;
 }
 
-// Pulls the base if the store lacks it, or if the caller's secrets do not give access to it.
-absl::StatusOr<runtime::Image> FindBaseImage(const ImageTask& task,
-                                             const ImageDefinition& definition,
-                                             const std::string& name_space) {
-  runtime::PullRequest request;
-  request.image = definition.reference;
+// Finds an image with the definition's pull secrets, and the logins of its Dockerfile.
+absl::StatusOr<runtime::Image> FindImageFor(const ImageTask& task,
+                                            const ImageDefinition& definition,
+                                            const std::string& name_space,
+                                            const std::string& name) {
+  std::vector<runtime::RegistryCredential> credentials;
+  const absl::StatusOr<ImageReference> reference = ParseReference(name);
   if (!definition.pull_secrets.empty()) {
     std::vector<api::ObjectPtr> secrets;
-    for (const std::string& name : definition.pull_secrets) {
+    for (const std::string& secret : definition.pull_secrets) {
       SKIFF_ASSIGN_OR_RETURN(secrets.emplace_back(),
-                             task.objects->Get({"secrets", name_space, name}));
+                             task.objects->Get({"secrets", name_space, secret}));
     }
-    SKIFF_ASSIGN_OR_RETURN(const ImageReference reference, ParseReference(request.image));
-    node::PullCredentials found = node::CredentialsFor(reference, secrets);
+    SKIFF_RETURN_IF_ERROR(reference.status());
+    node::PullCredentials found = node::CredentialsFor(*reference, secrets);
     if (!found.problems.empty()) return absl::InvalidArgumentError(found.problems.front());
-    request.credentials = std::move(found.credentials);
+    credentials = std::move(found.credentials);
   }
-  auto stored = task.store()->Find(request.image);
-  if (stored.ok() && (!stored->pulled || runtime::MayUseImage(*stored, request.credentials))) {
-    if (stored->pulled) task.store()->MarkUsed(stored->id);
-    return stored;
+  if (definition.dockerfile && reference.ok()) {
+    for (const auto& [host, login] : definition.dockerfile->logins) {
+      if (CanonicalRegistry(node::NormalizeCredentialKey(host)) != reference->registry) continue;
+      credentials.push_back({login.username, login.password, login.identity_token});
+    }
   }
-  task.progress(absl::StrCat("pulling ", request.image, "\n"));
-  request.progress = runtime::SummarizedProgress(
-      kBuildPullProgressInterval, [&](const std::string& text) { task.progress(text + "\n"); });
-  return task.puller->Pull(request, task.cancellation);
+  const bool pull = definition.dockerfile && definition.dockerfile->pull;
+  return FindBaseImage(task.puller, {name, [&] { return credentials; }, pull}, task.cancellation,
+                       task.progress);
 }
 
 // Earlier releases cached steps that had lost their writes to a VOLUME, or had given the working
@@ -85,7 +86,8 @@ absl::StatusOr<std::vector<BuildStage>> PlanStages(const ImageDefinition& defini
   for (size_t i = 0; i < stages.size(); ++i) {
     BuildStage& stage = stages[i];
     if (i == 0) {
-      stage.heading = absl::StrCat("from ", definition.reference, definition.rootfs);
+      stage.heading = absl::StrCat("from ", definition.reference, definition.rootfs,
+                                   definition.dockerfile ? "the Dockerfile" : "");
       if (!definition.rootfs.empty()) stage.input = sdk::BuildInput{definition.rootfs, true};
     } else {
       stage.step = &definition.steps[i - 1];
@@ -119,15 +121,6 @@ absl::StatusOr<runtime::ByteSource> OpenVerified(const ImageTask& task, const Bu
         if (!piece.empty() || sha->Finish() == stage.input_digest) return piece;
         return absl::AbortedError(stage.input->path + " changed during the build: build again");
       });
-}
-
-// Differs between servers, whose builds do not know of each other.
-std::string StepPodName(const runtime::ImageStore& store, const std::string& alias) {
-  char host[256] = "";
-  gethostname(host, sizeof host - 1);
-  return "image-build-" +
-         runtime::DigestHex(runtime::DigestOf(absl::StrCat(host, store.dir(), alias)))
-             .substr(0, 16);
 }
 
 // Returns a layer that creates `directory` for the image's USER, or "" if none is needed. A later
@@ -211,6 +204,13 @@ absl::StatusOr<std::string> BuildOneStage(const ImageTask& task, const BuildStag
 
 }  // namespace
 
+absl::StatusOr<sdk::BuildContext> OpenContextOf(const ImageTask& task, const Dockerfile& settings,
+                                                sdk::BuildInputs* inputs) {
+  if (inputs->IsLocal()) return sdk::OpenBuildContext(settings, task.store());
+  SKIFF_ASSIGN_OR_RETURN(const runtime::ByteSource tar, inputs->Open({settings.context, true}));
+  return sdk::UnpackBuildContext(settings, tar, task.store());
+}
+
 struct ImageBuilder::Flight {
   std::optional<absl::StatusOr<std::string>> result;
 };
@@ -237,13 +237,33 @@ absl::StatusOr<std::string> ImageBuilder::BuildOnce(
     const auto result = other->result.value_or(absl::CancelledError());
     if (result.ok() || absl::IsFailedPrecondition(result.status())) return result;
   }
-  const std::optional<std::string> cached = CachedReference(*task.store(), alias);
-  absl::StatusOr<std::string> result = cached ? absl::StatusOr<std::string>(*cached) : build();
+  absl::StatusOr<std::string> result = build();
   const MutexLock lock(&mutex_);
   own->result = result;
   flights_.erase(alias);
   finished_.NotifyAll();
   return result;
+}
+
+absl::StatusOr<std::string> ImageBuilder::BuildFromDockerfile(const ImageTask& task,
+                                                              const ImageDefinition& definition,
+                                                              const Dockerfile& settings,
+                                                              const std::string& name_space,
+                                                              sdk::BuildInputs* inputs) {
+  SKIFF_ASSIGN_OR_RETURN(const sdk::BuildContext context, OpenContextOf(task, settings, inputs));
+  BuildEnvironment environment{task.store(), name_space,      task.cancellation,
+                               &digests_,    task.is_trusted, task.progress};
+  environment.find_image = [&](const std::string& name) {
+    return FindImageFor(task, definition, name_space, name);
+  };
+  environment.run_command = [&](const CommandStep& step, const runtime::Staging& staging,
+                                const runtime::EntryFilter& filter) {
+    return RunCommandInPod(task, {name_space, settings, step}, staging, filter);
+  };
+  environment.share = [&](const std::string& alias, BuildEnvironment::MakeImage make) {
+    return BuildOnce(task, alias, make);
+  };
+  return BuildDockerfile(environment, settings, context);
 }
 
 absl::StatusOr<std::string> ImageBuilder::Build(const ImageTask& task,
@@ -252,8 +272,16 @@ absl::StatusOr<std::string> ImageBuilder::Build(const ImageTask& task,
                                                 sdk::BuildInputs* inputs) {
   std::string reference;
   std::string base_key;
-  if (!definition.reference.empty()) {
-    const auto base = FindBaseImage(task, definition, name_space);
+  if (definition.dockerfile) {
+    if (!inputs->HasContent()) return "";
+    SKIFF_ASSIGN_OR_RETURN(reference, BuildFromDockerfile(task, definition, *definition.dockerfile,
+                                                          name_space, inputs));
+    if (definition.steps.empty()) return reference;
+    SKIFF_ASSIGN_OR_RETURN(const runtime::Image base, task.store()->Find(reference));
+    reference = base.id;
+    base_key = CacheKeyOfBase(base);
+  } else if (!definition.reference.empty()) {
+    const auto base = FindImageFor(task, definition, name_space, definition.reference);
     if (!base.ok()) return Annotate(base.status(), "base image " + definition.reference);
     if (definition.steps.empty() && definition.pull_secrets.empty()) return definition.reference;
     reference = base->id;
@@ -276,7 +304,8 @@ absl::StatusOr<std::string> ImageBuilder::Build(const ImageTask& task,
     const BuildStage& stage = stages[i];
     task.progress(absl::StrCat(stage.heading, i < next ? " (cached)\n" : "\n"));
     if (i < next) continue;
-    const auto built = BuildOnce(task, stage.naming.alias, [&] {
+    const auto built = BuildOnce(task, stage.naming.alias, [&]() -> absl::StatusOr<std::string> {
+      if (const auto cached = CachedReference(*task.store(), stage.naming.alias)) return *cached;
       return BuildOneStage(task, stage, reference, name_space, inputs);
     });
     if (!built.ok()) return Annotate(built.status(), stage.heading);

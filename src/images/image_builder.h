@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "base/mutex.h"
 #include "images/container_snapshot.h"
+#include "sdk/images/build_context.h"
 #include "sdk/images/image_inputs.h"
 
 namespace skiff::images {
@@ -29,13 +30,23 @@ class ImageBuilder {
  private:
   struct Flight;
 
-  // Calls `build` unless the alias is cached or another thread is building it.
+  absl::StatusOr<std::string> BuildFromDockerfile(const ImageTask& task,
+                                                  const ImageDefinition& definition,
+                                                  const Dockerfile& settings,
+                                                  const std::string& name_space,
+                                                  sdk::BuildInputs* inputs);
+  // Calls `build` unless another thread is building the alias.
   absl::StatusOr<std::string> BuildOnce(const ImageTask& task, const std::string& alias,
                                         absl::FunctionRef<absl::StatusOr<std::string>()> build);
 
+  sdk::FileDigests digests_;
   Mutex mutex_;
   CondVar finished_;
   std::map<std::string, std::shared_ptr<Flight>> flights_ ABSL_GUARDED_BY(mutex_);  // By alias.
 };
+
+// Opens the context on this machine, or unpacks the one that was uploaded.
+absl::StatusOr<sdk::BuildContext> OpenContextOf(const ImageTask& task, const Dockerfile& settings,
+                                                sdk::BuildInputs* inputs);
 
 }  // namespace skiff::images

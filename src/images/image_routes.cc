@@ -21,7 +21,7 @@ namespace skiff::images {
 namespace {
 
 constexpr char kImagesGroup[] = "images.skiff.dev";
-constexpr size_t kMostDefinitionBytes = 1 << 20;
+constexpr size_t kMostDefinitionBytes = 8 << 20;
 
 // The files of a build that came with its request. Their paths are only labels on the server.
 class UploadedInputs final : public sdk::BuildInputs {
@@ -166,16 +166,17 @@ absl::Status RunForRequest(ImageService* service, const apiserver::http::RoutedR
 }
 
 // A loaded name takes precedence over its registry for every pod of the cluster.
-absl::Status AuthorizeImageName(const apiserver::http::RoutedRequest& request,
+absl::Status AuthorizeImageName(const apiserver::Authorizer& authorizer,
+                                const apiserver::UserPtr& user, const std::string& name_space,
                                 const std::string& name) {
   SKIFF_ASSIGN_OR_RETURN(const std::string full, sdk::CheckNewImageName(name));
-  const std::string own = sdk::ClusterRepository(std::string(request.info.name_space), "");
+  const std::string own = sdk::ClusterRepository(name_space, "");
   if (full.starts_with(own)) return absl::OkStatus();
-  return Annotate(apiserver::Permit(*request.authorizer, {.user = request.user.get(),
-                                                          .verb = "create",
-                                                          .group = kImagesGroup,
-                                                          .version = "v1",
-                                                          .resource = "names"}),
+  return Annotate(apiserver::Permit(authorizer, {.user = user.get(),
+                                                 .verb = "create",
+                                                 .group = kImagesGroup,
+                                                 .version = "v1",
+                                                 .resource = "names"}),
                   absl::StrCat("the image name ", name, " does not begin with ", own));
 }
 
@@ -209,7 +210,10 @@ absl::Status ImageRoutes::StartSnapshot(const apiserver::http::RoutedRequest& re
   const ContainerImageQuery query{
       std::string(request.info.name_space), std::string(request.info.name),
       std::string(asked.Query("container")), std::string(asked.Query("name"))};
-  if (!query.name.empty()) SKIFF_RETURN_IF_ERROR(AuthorizeImageName(request, query.name));
+  if (!query.name.empty()) {
+    SKIFF_RETURN_IF_ERROR(
+        AuthorizeImageName(*request.authorizer, request.user, query.name_space, query.name));
+  }
   return RunForRequest(
       service_, request, std::make_shared<ImageAnswer>(request.exchange, request.loop),
       [query](const ImageTask& task) { return ImageService::Snapshot(task, query); });
@@ -228,12 +232,16 @@ absl::Status ImageRoutes::StartBuild(const apiserver::http::RoutedRequest& reque
     SKIFF_ASSIGN_OR_RETURN(const ImageDefinition definition,
                            sdk::ParseImageDefinition(*head.Find("definition")));
     SKIFF_RETURN_IF_ERROR(sdk::CheckImageDefinition(definition));
+    for (const std::string& tag : sdk::TagsOfDefinition(definition)) {
+      SKIFF_RETURN_IF_ERROR(AuthorizeImageName(*authorizer, user, name_space, tag));
+    }
     UploadedInputs inputs;
     SKIFF_RETURN_IF_ERROR(inputs.Receive(definition, head.Find("inputs"), &body, task.store()));
     answer->Begin();
     sdk::UserClient client(client_, authorizer, user);
     sdk::Objects objects(&client, task.loop, client_);
     task.objects = &objects;
+    task.is_trusted = false;
     return service_->Build(task, definition, name_space, &inputs);
   };
   return RunForRequest(service_, request, answer, work);

@@ -7,6 +7,7 @@
 #include "apiserver/http/pod_host.h"
 #include "base/callback.h"
 #include "base/status.h"
+#include "images/dockerfile/dockerfile_build.h"
 #include "runtime/image/digest.h"
 #include "sdk/images/image_definition.h"
 #include "sdk/pods/workload_pods.h"
@@ -154,6 +155,15 @@ absl::StatusOr<std::string> ImageService::Build(const ImageTask& task,
     return reference;
   }
   std::string identity = definition.reference + definition.rootfs;
+  if (definition.dockerfile) {
+    const Dockerfile& settings = *definition.dockerfile;
+    if (!inputs->HasContent()) return "";
+    SKIFF_ASSIGN_OR_RETURN(const sdk::BuildContext context, OpenContextOf(task, settings, inputs));
+    SKIFF_RETURN_IF_ERROR(CheckDockerfile(settings, context));
+    if (!settings.tags.empty() && definition.steps.empty())
+      return sdk::CheckNewImageName(settings.tags[0]);
+    identity = context.text + settings.target;
+  }
   for (const ImageStep& step : definition.steps) identity += sdk::ImageStepIdentity(step);
   return absl::StrCat(sdk::ClusterRepository(name_space, "simulated"), ":",
                       runtime::DigestHex(runtime::DigestOf(identity)).substr(0, 12));
@@ -169,6 +179,7 @@ ImageService::Work ImageService::LocalBuild(const ImageDefinition& definition,
                                             const std::shared_ptr<sdk::Objects>& caller) {
   return [this, definition, name_space, caller](ImageTask task) {
     if (caller != nullptr) task.objects = caller.get();
+    task.is_trusted = caller == nullptr;
     return Build(task, definition, name_space, &local_inputs_);
   };
 }

@@ -48,6 +48,10 @@ class ImageService {
   // Runs `work` and then `on_end` on a thread. Returns what cancels it. kUnavailable.
   absl::StatusOr<std::shared_ptr<http::Cancellation>> Start(
       Work work, std::function<void(const std::string&)> on_progress, OnEnd on_end);
+  // The same, and waits for the result. kDeadlineExceeded: it was cancelled.
+  absl::StatusOr<std::string> RunAndWait(Work work,
+                                         std::function<void(const std::string&)> on_progress,
+                                         absl::Duration timeout);
 
   // These two are for a Work.
   static absl::StatusOr<std::string> Snapshot(const ImageTask& task,
@@ -58,9 +62,6 @@ class ImageService {
  private:
   Work LocalBuild(const ImageDefinition& definition, const std::string& name_space,
                   const std::shared_ptr<sdk::Objects>& caller);
-  absl::StatusOr<std::string> RunAndWait(Work work,
-                                         std::function<void(const std::string&)> on_progress,
-                                         absl::Duration timeout);
 
   const ImageServiceOptions options_;
   ImageBuilder builder_;

@@ -1,6 +1,9 @@
 #include "images/image_step_pod.h"
 
+#include <unistd.h>
+
 #include <memory>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -10,6 +13,7 @@
 #include "base/status.h"
 #include "client/node_features.h"
 #include "images/stream_reader.h"
+#include "runtime/image/digest.h"
 #include "runtime/image/manifest.h"
 #include "sdk/egress/egress_calls.h"
 #include "sdk/egress/egress_options.h"
@@ -21,8 +25,6 @@
 namespace skiff::images {
 namespace {
 
-constexpr char kStepContainer[] = "step";
-constexpr char kImageBuildLabel[] = "skiff.dev/image-build";
 constexpr size_t kKeptStepOutputBytes = 8 << 10;
 constexpr absl::Duration kStepCancellationInterval = absl::Milliseconds(200);
 constexpr absl::Duration kStepRefusalsTimeout = absl::Seconds(10);
@@ -31,51 +33,6 @@ constexpr int kIntervalsBetweenReports = 25;
 // Kubernetes would expand $(NAME).
 std::string WithoutExpansion(const std::string& text) {
   return absl::StrReplaceAll(text, {{"$", "$$"}});
-}
-
-absl::StatusOr<std::string> StepPodManifest(const StepPodRequest& request, bool has_volumes) {
-  auto pod = std::make_unique<corev1::Pod>();
-  pod->mutable_metadata()->set_name(request.name);
-  (*pod->mutable_metadata()->mutable_labels())[kImageBuildLabel] = "true";
-  (*pod->mutable_metadata()->mutable_annotations())[kKeepFilesAnnotation] = "true";
-  // Other steps can also run on a worker that does not know this annotation.
-  if (has_volumes) {
-    (*pod->mutable_metadata()->mutable_annotations())[client::kKeepVolumesAnnotation] = "true";
-  }
-  corev1::PodSpec* const spec = pod->mutable_spec();
-  spec->set_restart_policy("Never");
-  spec->set_runtime_class_name("linux");
-  spec->set_termination_grace_period_seconds(0);
-  spec->set_automount_service_account_token(false);
-  spec->set_enable_service_links(false);
-  (*spec->mutable_node_selector())["kubernetes.io/arch"] = runtime::NativePlatform().architecture;
-  corev1::Container* const container = spec->add_containers();
-  container->set_name(kStepContainer);
-  container->set_image(request.image);
-  container->mutable_security_context()->set_run_as_user(0);
-  container->mutable_security_context()->set_run_as_group(0);
-  const sdk::StepCommand command = sdk::CommandOfImageStep(request.step);
-  for (const std::string& word : command.words) container->add_command(WithoutExpansion(word));
-  for (const auto& [name, value] : command.env) {
-    corev1::EnvVar* const variable = container->add_env();
-    variable->set_name(name);
-    variable->set_value(WithoutExpansion(value));
-  }
-  for (const std::string& secret : request.step.secrets) {
-    container->add_env_from()->mutable_secret_ref()->mutable_local_object_reference()->set_name(
-        secret);
-  }
-  if (!request.pip_files.empty()) {
-    corev1::Volume* const volume = spec->add_volumes();
-    volume->set_name("pip-files");
-    volume->mutable_volume_source()->mutable_image()->set_reference(request.pip_files);
-    corev1::VolumeMount* const mount = container->add_volume_mounts();
-    mount->set_name(volume->name());
-    mount->set_mount_path(sdk::kPipFilesDir);
-  }
-  SKIFF_RETURN_IF_ERROR(
-      sdk::ApplyEgress(request.step.egress.value_or(Egress::All()), pod->mutable_metadata(), spec));
-  return *api::Object::Make(std::move(pod))->Json();
 }
 
 const corev1::ContainerState& StepStateOf(const corev1::Pod& pod) {
@@ -113,22 +70,19 @@ std::string FailureOfStep(const corev1::Pod& pod) {
 
 class StepPod {
  public:
-  StepPod(const ImageTask& task, const StepPodRequest& request)
-      : task_(task), request_(request), ref_{"pods", request.name_space, request.name} {}
+  StepPod(const ImageTask& task, const std::string& name_space, const std::string& name)
+      : task_(task), ref_{"pods", name_space, name} {}
 
-  absl::Status Create() {
-    SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, task_.store()->Find(request_.image));
-    SKIFF_ASSIGN_OR_RETURN(const std::string manifest,
-                           StepPodManifest(request_, !image.volumes.empty()));
-    absl::Status created = task_.objects->Create(manifest, request_.name_space).status();
+  absl::Status Create(const std::string& manifest) {
+    absl::Status created = task_.objects->Create(manifest, ref_.name_space).status();
     if (!absl::IsAlreadyExists(created)) return created;
     SKIFF_RETURN_IF_ERROR(Delete());
-    return task_.objects->Create(manifest, request_.name_space).status();
+    return task_.objects->Create(manifest, ref_.name_space).status();
   }
 
   absl::Status Delete() { return task_.objects->Delete(ref_, 0); }
 
-  absl::StatusOr<std::string> Finish() {
+  absl::StatusOr<std::string> Finish(const std::string& subject, SaveStep save) {
     SKIFF_ASSIGN_OR_RETURN(api::ObjectPtr object, Await(StepHasStarted));
     if (!StepStateOf(object->As<corev1::Pod>()).has_waiting()) {
       const absl::Status followed = FollowOutput(object->As<corev1::Pod>());
@@ -139,13 +93,11 @@ class StepPod {
     SKIFF_ASSIGN_OR_RETURN(object, Await(StepHasEnded));
     const auto& pod = object->As<corev1::Pod>();
     if (const std::string failure = FailureOfStep(pod); !failure.empty()) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "the command `", absl::StrJoin(sdk::CommandOfImageStep(request_.step).words, " "), "` ",
-          failure, DescribeRefusals(*object), output_.empty() ? "" : "; its output ends with:\n",
-          PrintableOutput()));
+      return absl::FailedPreconditionError(
+          absl::StrCat(subject, " ", failure, DescribeRefusals(*object),
+                       output_.empty() ? "" : "; its output ends with:\n", PrintableOutput()));
     }
-    return SnapshotContainer(task_, pod, kStepContainer, sdk::DescribeImageStep(request_.step),
-                             request_.naming);
+    return save(pod);
   }
 
  private:
@@ -194,7 +146,7 @@ class StepPod {
     client::LogOptions options;
     options.container = kStepContainer;
     options.follow = true;
-    node->StreamLogs(request_.name_space, request_.name, std::move(options), task_.loop,
+    node->StreamLogs(ref_.name_space, ref_.name, std::move(options), task_.loop,
                      {[feed](std::string data) { feed->Push(std::move(data)); },
                       [feed](absl::Status status) { feed->End(std::move(status)); }},
                      [feed](absl::StatusOr<std::unique_ptr<client::LogStream>> opened) {
@@ -214,21 +166,90 @@ class StepPod {
   }
 
   const ImageTask& task_;
-  const StepPodRequest& request_;
   const ObjectRef ref_;
   std::string output_;  // Its end.
 };
 
 }  // namespace
 
-absl::StatusOr<std::string> RunStepInPod(const ImageTask& task, const StepPodRequest& request) {
-  StepPod pod(task, request);
-  SKIFF_RETURN_IF_ERROR(pod.Create());
-  absl::StatusOr<std::string> reference = pod.Finish();
-  if (const absl::Status deleted = pod.Delete(); !deleted.ok()) {
-    task.progress(absl::StrCat("cannot delete pod ", request.name, ": ", deleted.message(), "\n"));
+std::string StepPodName(const runtime::ImageStore& store, const std::string& key) {
+  char host[256] = "";
+  gethostname(host, sizeof host - 1);
+  return "image-build-" +
+         runtime::DigestHex(runtime::DigestOf(absl::StrCat(host, store.dir(), key))).substr(0, 16);
+}
+
+std::unique_ptr<corev1::Pod> NewStepPod(const std::string& name, const std::string& image,
+                                        const sdk::StepCommand& command) {
+  auto pod = std::make_unique<corev1::Pod>();
+  pod->mutable_metadata()->set_name(name);
+  (*pod->mutable_metadata()->mutable_labels())[kImageBuildLabel] = "true";
+  (*pod->mutable_metadata()->mutable_annotations())[kKeepFilesAnnotation] = "true";
+  corev1::PodSpec* const spec = pod->mutable_spec();
+  spec->set_restart_policy("Never");
+  spec->set_runtime_class_name("linux");
+  spec->set_termination_grace_period_seconds(0);
+  spec->set_automount_service_account_token(false);
+  spec->set_enable_service_links(false);
+  (*spec->mutable_node_selector())["kubernetes.io/arch"] = runtime::NativePlatform().architecture;
+  corev1::Container* const container = spec->add_containers();
+  container->set_name(kStepContainer);
+  container->set_image(image);
+  container->mutable_security_context()->set_run_as_user(0);
+  container->mutable_security_context()->set_run_as_group(0);
+  for (const std::string& word : command.words) container->add_command(WithoutExpansion(word));
+  for (const auto& [key, value] : command.env) {
+    corev1::EnvVar* const variable = container->add_env();
+    variable->set_name(key);
+    variable->set_value(WithoutExpansion(value));
   }
-  return reference;
+  return pod;
+}
+
+absl::StatusOr<std::string> RunStepPod(const ImageTask& task, const std::string& name_space,
+                                       std::unique_ptr<corev1::Pod> manifest,
+                                       const std::string& subject, SaveStep save) {
+  const std::string name = manifest->metadata().name();
+  StepPod pod(task, name_space, name);
+  SKIFF_RETURN_IF_ERROR(pod.Create(*api::Object::Make(std::move(manifest))->Json()));
+  absl::StatusOr<std::string> saved = pod.Finish(subject, save);
+  if (const absl::Status deleted = pod.Delete(); !deleted.ok()) {
+    task.progress(absl::StrCat("cannot delete pod ", name, ": ", deleted.message(), "\n"));
+  }
+  return saved;
+}
+
+absl::StatusOr<std::string> RunStepInPod(const ImageTask& task, const StepPodRequest& request) {
+  SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, task.store()->Find(request.image));
+  const sdk::StepCommand command = sdk::CommandOfImageStep(request.step);
+  std::unique_ptr<corev1::Pod> pod = NewStepPod(request.name, request.image, command);
+  // Other steps can also run on a worker that does not know this annotation.
+  if (!image.volumes.empty()) {
+    (*pod->mutable_metadata()->mutable_annotations())[client::kKeepVolumesAnnotation] = "true";
+  }
+  corev1::PodSpec* const spec = pod->mutable_spec();
+  corev1::Container* const container = spec->mutable_containers(0);
+  for (const std::string& secret : request.step.secrets) {
+    container->add_env_from()->mutable_secret_ref()->mutable_local_object_reference()->set_name(
+        secret);
+  }
+  if (!request.pip_files.empty()) {
+    corev1::Volume* const volume = spec->add_volumes();
+    volume->set_name("pip-files");
+    volume->mutable_volume_source()->mutable_image()->set_reference(request.pip_files);
+    corev1::VolumeMount* const mount = container->add_volume_mounts();
+    mount->set_name(volume->name());
+    mount->set_mount_path(sdk::kPipFilesDir);
+  }
+  SKIFF_RETURN_IF_ERROR(
+      sdk::ApplyEgress(request.step.egress.value_or(Egress::All()), pod->mutable_metadata(), spec));
+  return RunStepPod(task, request.name_space, std::move(pod),
+                    absl::StrCat("the command `", absl::StrJoin(command.words, " "), "`"),
+                    [&](const corev1::Pod& ended) {
+                      return SnapshotContainer(task, ended, kStepContainer,
+                                               sdk::DescribeImageStep(request.step),
+                                               request.naming);
+                    });
 }
 
 }  // namespace skiff::images

@@ -91,15 +91,23 @@ class Projects(unittest.TestCase):
         project = self.cluster.directory / "built"
         shutil.copytree(PROJECTS / "built", project)
         shutil.copy("/bin/busybox", project)
-        self.assertIn("needs buildah, podman or docker",
-                      self.compose(project, "up", PATH="/nowhere", fails=True))
-        settings = project / "storage.conf"
-        settings.write_text(f'[storage]\ndriver = "vfs"\ngraphroot = "{project}-graph"\n'
-                            f'runroot = "{project}-run"\n')
-        builder = {"CONTAINERS_STORAGE_CONF": str(settings)}
+        builder = {"PATH": "/nowhere"}  # Skiff needs no other.
         self.assertIn("app | one\napp | from the image\napp | from the image\n",
                       self.compose(project, "up", **builder))
         self.assertIn("app | two\n", self.compose(project, "up", "--build", WORD="two", **builder))
+        (project / "compose.override.yaml").write_text("""
+secrets: {word: {environment: SECRET}}
+services:
+  app:
+    build:
+      secrets: [{source: word, target: given}]
+      dockerfile_inline: |
+        FROM localhost/built-app
+        RUN --mount=type=secret,id=given,env=GIVEN echo $$GIVEN > /given
+        CMD ["sh", "-c", "cat /given"]
+""")
+        self.assertIn("app | three\n",
+                      self.compose(project, "up", "--build", SECRET="three", **builder))
         self.compose(project, "down")
 
     def test_tiers(self):

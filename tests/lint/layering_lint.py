@@ -38,7 +38,7 @@ BELOW = {
 BELOW["operations"] = "server config " + BELOW["server"]
 BELOW["harness"] = "server extensions " + BELOW["server"]
 BELOW["cluster"] = "docker harness operations " + BELOW["harness"]
-BELOW["cli"] = ("cluster harness operations server worker sdk datadir dashboard client api http "
+BELOW["cli"] = ("cluster harness operations server worker images sdk datadir dashboard client api http "
                 "options base")
 BELOW["capi"] = "cluster options harness server sdk api base"
 BELOW = {room: set(rooms.split()) | {room} for room, rooms in BELOW.items()}

@@ -53,7 +53,7 @@ async def build(backend: Backend, io: IO, image: Image, progress: Progress | Non
             return await _follow(io, stream, progress or _log, deadline)
     except (errors.UnsupportedError, errors.ForbiddenError):
         # A plain reference needs no build, so it works on any Kubernetes.
-        if definition["steps"] or definition.get("pullSecrets") or "rootfs" in definition:
+        if definition["steps"] or definition.get("pullSecrets") or "registry" not in definition:
             raise
         return str(definition["registry"])
     except errors.ConflictError as error:

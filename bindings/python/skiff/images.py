@@ -1,6 +1,7 @@
 """Image definitions: a base image and the steps that change it."""
 from __future__ import annotations
 
+import base64
 import json
 import os
 from collections.abc import Iterable, Mapping, Sequence
@@ -42,6 +43,19 @@ def _pod_options(secrets: str | Iterable[str], network: Network) -> dict[str, An
     return options if network is True else {**options, "network": network_json(network)}
 
 
+def _texts(what: str, given: Mapping[str, str] | None) -> dict[str, str]:
+    for name, value in (given or {}).items():
+        if not isinstance(name, str) or not isinstance(value, str):
+            raise TypeError(f"{what}: the name and the value of {name!r} must be str")
+    return dict(given or {})
+
+
+def _secret(name: str, value: str | bytes) -> str:
+    if not isinstance(value, (str, bytes)):
+        raise TypeError(f"secrets: the value of {name!r} must be str or bytes")
+    return base64.b64encode(value.encode() if isinstance(value, str) else value).decode()
+
+
 @dataclass(frozen=True, repr=False)
 class Image:
     """An immutable definition; each method returns a longer one. Nothing is read or run before
@@ -54,11 +68,14 @@ class Image:
 
     def __post_init__(self) -> None:
         if not isinstance(self._json, str) or not self._json.startswith("{"):
-            raise TypeError("start an Image with Image.from_registry or Image.from_rootfs")
+            raise TypeError("start an Image with Image.from_registry or Image.from_rootfs, or "
+                            "Image.from_dockerfile")
 
     def __repr__(self) -> str:
         definition = self._definition()
         base = definition.get("registry", definition.get("rootfs"))
+        if "dockerfile" in definition:
+            base = "the Dockerfile of " + definition["dockerfile"]["context"]
         return f"<skiff.Image from {base} with {len(definition['steps'])} steps>"
 
     @classmethod
@@ -75,6 +92,34 @@ class Image:
         """Starts from a root file system on this machine: a directory, or a tar that may be
         compressed."""
         return cls(json.dumps({"rootfs": _local_path("from_rootfs", path), "steps": []}))
+
+    @classmethod
+    def from_dockerfile(cls, path: _Path = "Dockerfile", *, context: _Path | None = None,
+                        target: str | None = None, build_args: Mapping[str, str] | None = None,
+                        labels: Mapping[str, str] | None = None,
+                        secrets: Mapping[str, str | bytes] | None = None,
+                        pull_secrets: str | Iterable[str] = (), tags: str | Iterable[str] = (),
+                        network: str | None = None, no_cache: bool = False,
+                        pull: bool = False) -> Image:
+        """Starts from the result of a Dockerfile on this machine. `path` is the file, or the
+        directory that has it; `context` is a directory or a tar, by default that directory. A file
+        in a tar has a `path` below the tar's. `secrets` has the values for
+        `RUN --mount=type=secret`, by ID. `network` is "none", "host", or None for the pod
+        network."""
+        file = _local_path("from_dockerfile", path)
+        directory, name = (file, "") if os.path.isdir(file) else os.path.split(file)
+        if context is not None:
+            file = os.path.join(directory, name or "Dockerfile")
+            directory = _local_path("context", context)
+            name = file.removeprefix(directory + "/")
+        dockerfile = {
+            "context": directory, "path": name, "target": target or "",
+            "args": _texts("build_args", build_args), "labels": _texts("labels", labels),
+            "secrets": {key: _secret(key, value) for key, value in (secrets or {}).items()},
+            "tags": _names("tags", [tags]), "network": "" if network is None else network,
+            "noCache": no_cache, "pull": pull}
+        return cls(json.dumps({"dockerfile": dockerfile, "steps": [],
+                               "pullSecrets": _names("pull_secrets", [pull_secrets])}))
 
     def run(self, command: str | Sequence[str], *, secrets: str | Iterable[str] = (),
             network: Network = True) -> Image:
@@ -111,11 +156,7 @@ class Image:
 
     def env(self, variables: Mapping[str, str] | None = None, /, **more: str) -> Image:
         """Sets variables for later steps and for containers. $NAME is not expanded."""
-        merged = {**(variables or {}), **more}
-        for name, value in merged.items():
-            if not isinstance(name, str) or not isinstance(value, str):
-                raise TypeError(f"env: the name and the value of {name!r} must be str")
-        return self._with(env=merged)
+        return self._with(env=_texts("env", {**(variables or {}), **more}))
 
     def workdir(self, directory: str | os.PathLike[str]) -> Image:
         """Sets the working directory for later steps and for containers."""

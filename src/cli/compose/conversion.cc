@@ -14,6 +14,7 @@
 #include "api/codec.h"
 #include "base/image_reference.h"
 #include "base/status.h"
+#include "cli/compose/long_forms.h"
 #include "cli/compose/networks.h"
 #include "cli/compose/parts.h"
 
@@ -46,6 +47,21 @@ std::optional<Build> BuildOf(const Field& service, const Context& context) {
   out.network = build["network"].Text();
   for (const Field& argument : build["args"].Entries()) {
     if (argument) out.arguments.push_back(argument.key() + "=" + argument.Text());
+  }
+  for (const Field& label : build["labels"].Entries()) out.labels[label.key()] = label.Text();
+  out.no_cache = build["no_cache"].Bool();
+  out.pull = build["pull"].Bool();
+  for (const Field& item : build["secrets"].Items()) {
+    const std::string name = item.is_text() ? item.Text() : item["source"].Text();
+    const Field secret = context.root["secrets"][name];
+    const std::string id = item.is_text() ? name : item["target"].Text(name);
+    if (secret["file"] || secret.Has(kInheritedContentKey)) {
+      secret["environment"].Skip();
+      out.secrets.push_back({id, secret["file"].Text(), secret[kInheritedContentKey].Text()});
+    } else {
+      item.Warn(
+          "the build does not get this secret, because it has no file and no variable that is set");
+    }
   }
   return out;
 }

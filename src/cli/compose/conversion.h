@@ -29,6 +29,12 @@ inline constexpr char kNameAnnotation[] = "skiff.dev/compose-name";
 // The pod labels that stand for the networks of one service.
 using NetworkLabels = std::set<std::string>;
 
+struct BuildSecret {
+  std::string id;
+  std::string file;  // Empty: `content` has the value.
+  std::string content;
+};
+
 struct Build {
   std::string image;      // The name to give it, in its long form.
   bool may_pull = false;  // The service has `image`, too.
@@ -38,6 +44,10 @@ struct Build {
   std::string target;
   std::string network;                 // Of the RUN steps; empty for the default.
   std::vector<std::string> arguments;  // "NAME=VALUE"
+  std::map<std::string, std::string> labels;
+  std::vector<BuildSecret> secrets;
+  bool no_cache = false;
+  bool pull = false;
 };
 
 struct Dependency {

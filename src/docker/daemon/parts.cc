@@ -1,5 +1,6 @@
 #include "docker/daemon/parts.h"
 
+#include "docker/build/build_endpoints.h"
 #include "docker/containers/container_engine.h"
 #include "docker/containers/container_routes.h"
 #include "docker/files/file_routes.h"
@@ -16,6 +17,7 @@
 namespace skiff::docker {
 
 void AddParts(const Context& context, PartList* parts) {
+  parts->Add<BuildEndpoints>(context);
   parts->Add<SystemEndpoints>(context, &parts->all());
   parts->Add<ImageEndpoints>(context);
   auto& containers = parts->Add<ContainerEngine>(context);

@@ -80,12 +80,26 @@ std::vector<std::filesystem::path> DirectoryEntries(const std::filesystem::path&
   return out;
 }
 
+// Returns the directories of the nodes that use the store: those beside it, and those of the
+// clusters of `skiff image build`, whose data directories are builders/N in it and link to it.
+std::vector<std::filesystem::path> NodesOfStore(std::filesystem::path store_dir) {
+  if (store_dir.parent_path().parent_path().filename() == "builders" &&
+      store_dir.parent_path().parent_path().parent_path().filename() == "images") {
+    store_dir = store_dir.parent_path().parent_path().parent_path();
+  }
+  std::vector<std::filesystem::path> nodes = DirectoryEntries(store_dir.parent_path() / "nodes");
+  for (const auto& builder : DirectoryEntries(store_dir / "builders")) {
+    for (const auto& node : DirectoryEntries(builder / "nodes")) nodes.push_back(node);
+  }
+  return nodes;
+}
+
 // Returns the ids of the images whose layers may be mounted. They are read from the container
 // records of the nodes beside the store (nodes/NODE/linux/POD/CONTAINER/image and
 // volume-images), so that another process, or Skiff being down, makes no difference.
 std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
   std::set<std::string> ids;
-  for (const auto& node : DirectoryEntries(store_dir.parent_path() / "nodes")) {
+  for (const auto& node : NodesOfStore(store_dir)) {
     for (const auto& pod : DirectoryEntries(node / "kept")) {  // node/volumes/kept_files.h
       const std::string image = ReadFileContents(pod / "image").value_or("");
       if (IsSha256Digest(image)) ids.insert(image);

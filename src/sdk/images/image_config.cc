@@ -112,6 +112,9 @@ absl::StatusOr<std::string> ImageConfig::Commit(runtime::ImageStore* store,
       CheckNewImageName(naming.reference.empty() ? absl::StrCat(naming.repository, ":", tag)
                                                  : naming.reference));
   image.names = {name};
+  for (const std::string& reference : naming.more_references) {
+    SKIFF_ASSIGN_OR_RETURN(image.names.emplace_back(), CheckNewImageName(reference));
+  }
   if (!naming.alias.empty()) image.aliases = {naming.alias};
   SKIFF_RETURN_IF_ERROR(store->Commit(staging, {image}).status());
   return name;

@@ -16,6 +16,7 @@ struct ImageNaming {
   std::string reference;  // Empty: `repository`, with the start of the image's ID as the tag.
   std::string repository = {};
   std::string alias = {};  // Optional. It finds the image, and is not listed.
+  std::vector<std::string> more_references = {};
 };
 
 // "skiff.local/NAMESPACE/KIND". A namespace's users may name any image below
@@ -34,6 +35,7 @@ class ImageConfig {
 
   std::vector<std::string>& diff_ids() { return diff_ids_; }
   api::JsonValue& document() { return root_; }
+  api::JsonValue& Section();  // The member "config".
   std::string working_dir() { return Section().TextOf("WorkingDir"); }
 
   // Appends to the history. `diff_id` is empty for a step that adds no layer.
@@ -48,8 +50,6 @@ class ImageConfig {
                                      const ImageNaming& naming);
 
  private:
-  api::JsonValue& Section();
-
   api::JsonValue root_ = api::JsonValue::Object();
   std::vector<std::string> diff_ids_;
 };

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "sdk/egress/egress_options.h"
+#include "sdk/images/dockerfile_json.h"
 #include "sdk/images/pip_files.h"
 
 namespace skiff::sdk {
@@ -166,9 +167,13 @@ api::JsonValue EncodeImageStep(const ImageStep& step) {
 
 api::JsonValue EncodeImageDefinition(const ImageDefinition& definition) {
   api::JsonValue json = api::JsonValue::Object();
-  const bool has_rootfs = !definition.rootfs.empty();
-  json.Member(has_rootfs ? "rootfs" : "registry") =
-      api::JsonValue::String(has_rootfs ? definition.rootfs : definition.reference);
+  if (definition.dockerfile) {
+    json.Member("dockerfile") = EncodeDockerfileJson(*definition.dockerfile);
+  } else if (!definition.rootfs.empty()) {
+    json.Member("rootfs") = api::JsonValue::String(definition.rootfs);
+  } else {
+    json.Member("registry") = api::JsonValue::String(definition.reference);
+  }
   if (!definition.pull_secrets.empty()) {
     json.Member("pullSecrets") = EncodeDefinitionTexts(definition.pull_secrets);
   }
@@ -184,12 +189,15 @@ absl::StatusOr<ImageDefinition> ParseImageDefinition(const api::JsonValue& json)
       for (const api::JsonValue& step : value.items()) {
         SKIFF_ASSIGN_OR_RETURN(out.steps.emplace_back(), ParseImageStep(step));
       }
+    } else if (name == "dockerfile" && value.is_object()) {
+      SKIFF_ASSIGN_OR_RETURN(out.dockerfile, ParseDockerfileJson(value));
     } else if (!(name == "registry" && ReadDefinitionText(value, &out.reference)) &&
                !(name == "rootfs" && ReadDefinitionText(value, &out.rootfs)) &&
                !(name == "pullSecrets" && ReadDefinitionTexts(value, &out.pull_secrets))) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "the image definition's member \"", name,
-          "\" has the wrong type, or is not one of registry, rootfs, pullSecrets, steps"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("the image definition's member \"", name,
+                       "\" has the wrong type, or is not one of registry, rootfs, dockerfile, "
+                       "pullSecrets, steps"));
     }
   }
   return out;
@@ -202,11 +210,13 @@ absl::StatusOr<ImageDefinition> ParseImageDefinitionText(const std::string& json
 }
 
 absl::Status CheckImageDefinition(const ImageDefinition& definition) {
-  if (definition.reference.empty() == definition.rootfs.empty() ||
-      absl::StrContains(definition.rootfs, '\0')) {
+  const int bases = !definition.reference.empty() + !definition.rootfs.empty() +
+                    definition.dockerfile.has_value();
+  if (bases != 1 || absl::StrContains(definition.rootfs, '\0')) {
     return absl::InvalidArgumentError(
-        "an image definition needs either a base image or a root file system");
+        "an image definition needs either a base image or a root file system or a Dockerfile");
   }
+  if (definition.dockerfile) SKIFF_RETURN_IF_ERROR(CheckDockerfileSettings(*definition.dockerfile));
   if (definition.steps.size() > kMostImageSteps) {
     return absl::InvalidArgumentError(
         absl::StrCat("an image definition may have ", kMostImageSteps, " steps"));
@@ -218,6 +228,10 @@ absl::Status CheckImageDefinition(const ImageDefinition& definition) {
         absl::StrCat("step ", i + 1, " of the image definition: ", problem));
   }
   return absl::OkStatus();
+}
+
+std::vector<std::string> TagsOfDefinition(const ImageDefinition& definition) {
+  return definition.dockerfile ? definition.dockerfile->tags : std::vector<std::string>();
 }
 
 std::string DescribeImageStep(const ImageStep& step) {

@@ -23,6 +23,9 @@ api::JsonValue EncodeImageDefinition(const ImageDefinition& definition);
 // kInvalidArgument names the step.
 absl::Status CheckImageDefinition(const ImageDefinition& definition);
 
+// Returns the names that the build would give, which its caller must be allowed to use.
+std::vector<std::string> TagsOfDefinition(const ImageDefinition& definition);
+
 // Returns a step as progress, errors and the image's history show it, such as "pip_install numpy".
 // The index URL is left out, because it may hold a password.
 std::string DescribeImageStep(const ImageStep& step);

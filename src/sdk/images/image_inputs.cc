@@ -69,6 +69,7 @@ std::optional<BuildInput> InputOfStep(const ImageStep& step) {
 std::vector<BuildInput> InputsOfDefinition(const ImageDefinition& definition) {
   std::vector<BuildInput> out;
   if (!definition.rootfs.empty()) out.push_back({definition.rootfs, true});
+  if (definition.dockerfile) out.push_back({definition.dockerfile->context, true});
   for (const ImageStep& step : definition.steps) {
     if (const std::optional<BuildInput> input = InputOfStep(step)) out.push_back(*input);
   }
@@ -111,6 +112,10 @@ absl::StatusOr<runtime::ByteSource> LocalInputs::Open(const BuildInput& input) {
 
 absl::StatusOr<std::string> PackBuildInput(const BuildInput& input, int fd) {
   SKIFF_ASSIGN_OR_RETURN(const runtime::ByteSource source, LocalInputs().Open(input));
+  return PackBuildInput(source, fd);
+}
+
+absl::StatusOr<std::string> PackBuildInput(const runtime::ByteSource& source, int fd) {
   return runtime::DigestOfSource([&]() -> absl::StatusOr<absl::string_view> {
     SKIFF_ASSIGN_OR_RETURN(const absl::string_view piece, source());
     if (fd >= 0) SKIFF_RETURN_IF_ERROR(runtime::WriteAllTo(fd, piece));

@@ -29,7 +29,8 @@ struct BuildInput {
 // Returns the source of a copy step, or the local files of a pip_install step.
 std::optional<BuildInput> InputOfStep(const ImageStep& step);
 
-// Returns the root file system, if there is one, and then the input of each step that has one.
+// Returns the root file system or the build context, if there is one, and then the input of each
+// step that has one.
 std::vector<BuildInput> InputsOfDefinition(const ImageDefinition& definition);
 
 // An input is a tar: a packed directory or file, or the archive of a root file system as it is.
@@ -39,6 +40,8 @@ class BuildInputs {
   virtual absl::StatusOr<std::string> Digest(const BuildInput& input) = 0;
   // False if only the digests are known.
   virtual bool HasContent() const { return true; }
+  // Whether the inputs' paths may be opened on this machine.
+  virtual bool IsLocal() const { return false; }
   virtual absl::StatusOr<runtime::ByteSource> Open(const BuildInput& input) = 0;
 };
 
@@ -46,6 +49,7 @@ class BuildInputs {
 class LocalInputs final : public BuildInputs {
  public:
   absl::StatusOr<std::string> Digest(const BuildInput& input) override;
+  bool IsLocal() const override { return true; }
   absl::StatusOr<runtime::ByteSource> Open(const BuildInput& input) override;
 
  private:
@@ -59,6 +63,7 @@ class LocalInputs final : public BuildInputs {
 
 // Writes an input to `fd`, unless that is -1, for an upload to a server. Returns its digest.
 absl::StatusOr<std::string> PackBuildInput(const BuildInput& input, int fd);
+absl::StatusOr<std::string> PackBuildInput(const runtime::ByteSource& source, int fd);
 
 // Makes an image whose only layer is `tar`, which may be compressed. Returns its reference.
 absl::StatusOr<std::string> ImportRootfs(runtime::ImageStore* store, const runtime::ByteSource& tar,

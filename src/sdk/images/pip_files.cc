@@ -18,6 +18,7 @@
 #include "base/list_directory.h"
 #include "base/read_file.h"
 #include "base/status.h"
+#include "sdk/images/text_file.h"
 
 // The format: https://pip.pypa.io/en/stable/reference/requirements-file-format/
 namespace skiff::sdk {
@@ -41,34 +42,6 @@ constexpr PipOptionName kPipOptions[] = {{"-r", PipOption::kInclude},
                                          {"-i", PipOption::kIndex},
                                          {"--index-url", PipOption::kIndex},
                                          {"--extra-index-url", PipOption::kIndex}};
-
-void AppendUtf8(uint32_t point, std::string* out) {
-  const int more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  const uint32_t lead = more == 0 ? 0 : 0xff80 >> more;
-  out->push_back(static_cast<char>(lead | point >> 6 * more));
-  for (int i = more - 1; i >= 0; --i)
-    out->push_back(static_cast<char>(0x80 | (point >> 6 * i & 63)));
-}
-
-// Windows PowerShell writes UTF-16 with a byte order mark. The mark becomes that of UTF-8.
-std::string Utf16ToUtf8(std::string text) {
-  const bool little = absl::StartsWith(text, "\xff\xfe");
-  if (!little && !absl::StartsWith(text, "\xfe\xff")) return text;
-  const auto unit = [&](size_t at) -> uint32_t {
-    return static_cast<uint8_t>(text[at + (little ? 1 : 0)]) << 8 |
-           static_cast<uint8_t>(text[at + (little ? 0 : 1)]);
-  };
-  std::string out;
-  for (size_t at = 0; at + 1 < text.size(); at += 2) {
-    uint32_t point = unit(at);
-    if (point >> 10 == 0xd800 >> 10 && at + 3 < text.size()) {
-      at += 2;
-      point = 0x10000 + ((point & 0x3ff) << 10) + (unit(at) & 0x3ff);
-    }
-    AppendUtf8(point, &out);
-  }
-  return out;
-}
 
 absl::string_view WithoutPipComment(absl::string_view line) {
   for (size_t at = line.find('#'); at != absl::string_view::npos; at = line.find('#', at + 1)) {

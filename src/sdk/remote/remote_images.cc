@@ -18,6 +18,7 @@
 #include "base/status.h"
 #include "base/unique_fd.h"
 #include "loops/await.h"
+#include "sdk/images/build_context.h"
 #include "sdk/images/image_definition.h"
 #include "sdk/transport/discovery.h"
 
@@ -61,7 +62,8 @@ class RemoteImages::Build : public std::enable_shared_from_this<Build> {
 
   // Runs on a thread of its own.
   void Run() {
-    absl::StatusOr<std::string> reference = SendDigests();
+    // Only the server knows which files of a Dockerfile's context decide its cache keys.
+    absl::StatusOr<std::string> reference = definition_.dockerfile ? std::string() : SendDigests();
     if (reference.ok() && reference->empty()) reference = SendInputs();
     if (reference.ok() && reference->empty()) {
       reference = absl::InternalError("the server did not accept the files of the build");
@@ -118,6 +120,10 @@ class RemoteImages::Build : public std::enable_shared_from_this<Build> {
 
   absl::StatusOr<std::string> SendInputs() {
     constexpr size_t kLongestInputEntry = 128;
+    runtime::ByteSource context;
+    if (definition_.dockerfile) {
+      SKIFF_ASSIGN_OR_RETURN(context, PackBuildContext(&*definition_.dockerfile));
+    }
     const std::vector<BuildInput> all = InputsOfDefinition(definition_);
     api::JsonValue inputs = api::JsonValue::Array();
     // The first line needs the sizes, so it is written last, padded to the room left for it.
@@ -125,7 +131,9 @@ class RemoteImages::Build : public std::enable_shared_from_this<Build> {
     SKIFF_ASSIGN_OR_RETURN(const UniqueFd file, OpenUploadFile());
     off_t end = lseek(file.get(), static_cast<off_t>(room), SEEK_SET);
     for (const BuildInput& input : all) {
-      SKIFF_ASSIGN_OR_RETURN(const std::string digest, PackBuildInput(input, file.get()));
+      SKIFF_ASSIGN_OR_RETURN(const std::string digest, context&& input.is_rootfs
+                                                           ? PackBuildInput(context, file.get())
+                                                           : PackBuildInput(input, file.get()));
       const off_t start = std::exchange(end, lseek(file.get(), 0, SEEK_CUR));
       api::JsonValue& entry = inputs.items().emplace_back(api::JsonValue::Object());
       entry.Member("digest") = api::JsonValue::String(digest);
@@ -188,7 +196,7 @@ class RemoteImages::Build : public std::enable_shared_from_this<Build> {
   }
 
   RemoteImages* const owner_;
-  const ImageDefinition definition_;
+  ImageDefinition definition_;  // Only Run uses it.
   const ImageBuildOptions options_;
   const std::function<void(absl::StatusOr<std::string>)> on_end_;
   http::Cancellation cancellation_;

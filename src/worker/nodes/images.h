@@ -10,9 +10,11 @@
 #include "absl/strings/string_view.h"
 #include "base/status.h"
 #include "node/config/registries_file.h"
+#include "runtime/file_tree.h"
 #include "runtime/image/image_export.h"
 #include "runtime/image/image_puller.h"
 #include "runtime/image/image_store.h"
+#include "runtime/rootless/id_mapping.h"
 
 namespace skiff::worker {
 
@@ -32,6 +34,11 @@ inline absl::StatusOr<std::unique_ptr<runtime::ImagePuller>> MakePuller(
     runtime::ImageStore* store, const std::string& registries_file) {
   SKIFF_ASSIGN_OR_RETURN(runtime::RegistryConfig config, node::ReadRegistriesFile(registries_file));
   return std::make_unique<runtime::ImagePuller>(store, std::move(config));
+}
+
+// Deletes a directory in which containers have written, also without root.
+inline absl::Status RemoveContainerFiles(const std::string& directory) {
+  return runtime::AsFileOwner([&] { return runtime::RemoveTree(directory); });
 }
 
 }  // namespace skiff::worker

@@ -1,0 +1,25 @@
+// An unchanged Dockerfile built again, beside buildah. dockerfile_rebuild.py does the work.
+#include "absl/strings/str_cat.h"
+#include "bench/bench.h"
+#include "bench/script.h"
+
+namespace skiff::bench {
+
+absl::StatusOr<Result> DockerfileRebuild(const Options& options) {
+  const Scratch scratch;
+  const ScriptRun run(
+      "dockerfile_rebuild.py",
+      {"sh", absl::StrCat(SKIFF_SOURCE_DIR, "/tests/isolated.sh"), "unshare", "--mount",
+       "/usr/bin/python3", "-B", absl::StrCat(SKIFF_SOURCE_DIR, "/bench/dockerfile_rebuild.py"),
+       absl::StrCat(SKIFF_BINARY_DIR, "/skiff"), absl::StrCat(options.rounds)},
+      scratch);
+  Result result;
+  result.figures = run.Values("skiff ");
+  result.peer_name = "buildah";
+  result.peer = run.Values("peer ");
+  result.ratio = run.Values("")["ratio"];
+  if (result.ratio == 0) return run.Failure();
+  return result;
+}
+
+}  // namespace skiff::bench

@@ -1,0 +1,1 @@
+skiff_room(docker_build DEPS skiff_docker_images)

@@ -1,0 +1,1 @@
+skiff_room(dockerfile DEPS skiff_sdk)

@@ -1,0 +1,2 @@
+FROM base:1
+COPY --exclude=**/*.log --exclude=**/sub dir /filtered

@@ -1,0 +1,2 @@
+FROM scratch
+COPY --from=base:1 /etc/passwd /etc/gr* /etc/

@@ -1,0 +1,3 @@
+FROM base:1
+COPY --parents dir/sub/c.md a.txt /all/
+COPY --parents dir/./sub/*.md /pivot/

@@ -1,0 +1,3 @@
+FROM base:1
+COPY a.txt /lib/
+COPY dir /bin/extra

@@ -1,0 +1,2 @@
+FROM base:1
+ENTRYPOINT ["/bin/echo", "a b"]

@@ -1,0 +1,3 @@
+FROM base:1
+CMD ["argument"]
+ENTRYPOINT exec sleep 1

@@ -1,0 +1,3 @@
+FROM base:1
+EXPOSE 80 443/tcp 53/udp
+EXPOSE 80

@@ -1,0 +1,4 @@
+FROM --platform=$BUILDPLATFORM base:1
+ARG TARGETOS
+ARG TARGETARCH
+RUN test -n "$TARGETARCH" && echo $TARGETOS > /os

@@ -1,0 +1,2 @@
+FROM base:1
+HEALTHCHECK --interval=1m30s --timeout=500ms --start-period=5s --retries=4 CMD test -e /ready

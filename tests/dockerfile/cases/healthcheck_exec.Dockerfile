@@ -1,0 +1,2 @@
+FROM base:1
+HEALTHCHECK CMD ["test", "-e", "/ready"]

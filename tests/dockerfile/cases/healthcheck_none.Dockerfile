@@ -1,0 +1,4 @@
+FROM base:1 AS parent
+HEALTHCHECK CMD true
+FROM parent
+HEALTHCHECK NONE

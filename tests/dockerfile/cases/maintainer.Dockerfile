@@ -1,0 +1,2 @@
+FROM base:1
+MAINTAINER Ada <ada@example.com>

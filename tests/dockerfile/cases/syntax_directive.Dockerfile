@@ -1,0 +1,3 @@
+# syntax=docker/dockerfile:1
+FROM base:1
+RUN touch /made

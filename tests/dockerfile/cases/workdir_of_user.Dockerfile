@@ -1,0 +1,4 @@
+FROM base:1
+USER app
+WORKDIR /srv/app
+RUN touch mine
