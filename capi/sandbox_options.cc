@@ -186,6 +186,26 @@ absl::StatusOr<CommandOptions> ReadCommandOptions(const char* const* command, co
   return out;
 }
 
+absl::StatusOr<ServeOptions> ReadServeOptions(const char* json) {
+  ServeOptions out;
+  const auto read = [&out](const std::string& key, const api::JsonValue& value) {
+    if (key == "name") return ReadOptionValue(value, &out.name);
+    if (key == "command") return ReadOptionValue(value, &out.command);
+    if (key == "idleMs") return ReadOptionValue(value, &out.idle);
+    if (key == "replicas") return ReadOptionValue(value, &out.replicas);
+    if (key == "env") return ReadOptionValue(value, &out.env);
+    if (key == "labels") return ReadOptionValue(value, &out.labels);
+    if (key == "cpu") return ReadOptionValue(value, &out.cpu);
+    if (key == "memory") return ReadOptionValue(value, &out.memory);
+    if (key == "volumes") return ReadOptionValue(value, &out.volumes);
+    if (key == "secrets") return ReadOptionValue(value, &out.secrets);
+    if (key == "pullSecrets") return ReadOptionValue(value, &out.pull_secrets);
+    return key == "startTimeoutMs" && ReadOptionValue(value, &out.start_timeout);
+  };
+  SKIFF_RETURN_IF_ERROR(ForEachOption(json, read));
+  return out;
+}
+
 absl::StatusOr<FileOptions> ReadFileOptions(const char* json) {
   FileOptions out;
   const auto read = [&out](const std::string& key, const api::JsonValue& value) {

@@ -1,4 +1,4 @@
-// The handle of a sandbox, and the JSON options of its functions.
+// The handle of a sandbox, and the JSON options of its functions and of skiff_serve.
 #pragma once
 
 #include <memory>
@@ -6,6 +6,7 @@
 #include "absl/status/statusor.h"
 #include "capi/skiff.h"
 #include "skiff/sandbox.h"
+#include "skiff/serve.h"
 
 struct skiff_sandbox {
   std::unique_ptr<skiff::Sandbox> sandbox;
@@ -20,5 +21,6 @@ absl::StatusOr<CommandOptions> ReadCommandOptions(const char* const* command, co
 absl::StatusOr<SessionOptions> ReadSessionOptions(const char* language, const char* json);
 absl::StatusOr<CellOptions> ReadCellOptions(const char* json);
 absl::StatusOr<FileOptions> ReadFileOptions(const char* json);
+absl::StatusOr<ServeOptions> ReadServeOptions(const char* json);
 
 }  // namespace skiff::capi

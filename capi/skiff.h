@@ -1268,6 +1268,17 @@ SKIFF_API skiff_code skiff_forward_last_error(const skiff_forward* forward, skif
  * ignored. Blocks until connections that are being opened have succeeded or failed. */
 SKIFF_API void skiff_forward_free(skiff_forward** forward);
 
+/* Serves a program that listens on a TCP port, behind a Service that sleeps while it is idle
+ * (docs/idle-services.md). Options: name, command, idleMs (10 minutes; negative for never),
+ * replicas, env, labels, cpu, memory, volumes, secrets, pullSecrets and startTimeoutMs. A call with
+ * the same name updates it, and deleting the Service removes it. `*json` gets {"name","namespace",
+ * "host","port"} and is the caller's. ALREADY_EXISTS: another object has the name. NOT_FOUND: the
+ * image. CONFLICT: the program exits. UNSUPPORTED: it cannot sleep on this cluster. TIMEOUT. Blocks
+ * until the program listens, for at most startTimeoutMs (5 minutes). */
+SKIFF_API skiff_code skiff_serve(skiff_cluster* cluster, const char* name_space, const char* image,
+                                 uint16_t port, const char* options, char** json,
+                                 skiff_error** error);
+
 typedef struct skiff_session skiff_session; /* An interpreter that keeps state between cells. */
 typedef struct skiff_cell skiff_cell;       /* For one thread at a time. */
 

@@ -1,6 +1,6 @@
 skiff_room(sdk
-  DIRS egress files images jobs objects pods ports queues remote sandboxes sessions shim transport
-    waits
+  DIRS egress files images jobs objects pods ports queues remote sandboxes serve sessions shim
+    transport waits
   DEPS skiff_apiserver skiff_loops skiff_node)
 target_include_directories(skiff_sdk PUBLIC ${CMAKE_SOURCE_DIR}/include)
 

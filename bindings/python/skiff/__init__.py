@@ -35,6 +35,7 @@ from .sandbox_results import (BackgroundCommand, CellResult, CommandExit, Comman
                               FileInfo, Output, SandboxInfo, SandboxUsage)
 from .sandbox_sessions import Session
 from .scheduling import Offer, OfferedNode, OfferedPod, Scheduler, scheduler
+from .serve import ServiceAddress
 from .server_options import Audit, Datastore
 from .streams import Event, LogStream, Watch
 from .users import UserClient
@@ -52,7 +53,7 @@ __all__ = ["AdmissionHook", "CannotStart", "Cluster", "Container", "ContainerRes
            "Backup", "BackupClaim", "RestoredBackup", "RestoredClaim", "extract_claim",
            "list_backups", "restore_backup", "verify_backup",
            "Worker", "create_join_token", "JoinToken", "list_join_tokens", "revoke_join_token",
-           "Queue", "QueueStatus",
+           "Queue", "QueueStatus", "ServiceAddress",
            "Audit", "Dashboard", "Datastore",
            "Client", "Connection", "ExecResult", "Job", "JobOutput", "UserClient", "connect",
            "MAX_INPUT_BYTES", "MapResult", "Response", "OutputRef", "SavedOutputs", "Upload",

@@ -44,11 +44,12 @@ from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox_pool import MAX_IDLE
 from .sandbox_pool import SandboxPool as BlockingPool
 from .sandbox_results import SandboxInfo
+from .serve import ServeOptions, ServiceAddress, serve
 from .server_options import Audit, Datastore
 from .streams import Event
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing_extensions import Self, Unpack
 
     from ._map import Items, Task
 
@@ -307,6 +308,11 @@ class Client(_Opened):
         return Queue(self._io, await self._io.call(functools.partial(
             self.sync.queue, name, max_running, cpu=cpu, memory=memory, resources=resources,
             namespace=namespace)))
+
+    async def serve(self, image: str | Image, command: str | Sequence[str] | None = None, *,
+                    port: int, idle: float | None = 600,
+                    **options: Unpack[ServeOptions]) -> ServiceAddress:
+        return await serve(self.sync, self._io, image, command, port, idle, options)
 
     async def run_job(self, manifest: Manifest, namespace: str = "",
                       timeout: float | None = None) -> JobResult:

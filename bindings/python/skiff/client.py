@@ -26,9 +26,10 @@ from .results import ExecResult, JobOutput, JobResult, MapResult, Response
 from .sandbox import Sandbox
 from .sandbox_pool import MAX_IDLE, SandboxPool
 from .sandbox_results import SandboxInfo
+from .serve import ServeOptions, ServiceAddress, serve
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing_extensions import Self, Unpack
 
     from ._map import Items, Map, Task
     from .connection import Connection
@@ -280,6 +281,16 @@ class Client(Backend):
         if any(limit is not None for limit in (max_running, cpu, memory, resources)):
             queue._define(max_running, cpu, memory, resources)
         return queue
+
+    def serve(self, image: str | Image, command: str | Sequence[str] | None = None, *, port: int,
+              idle: float | None = 600, **options: Unpack[ServeOptions]) -> ServiceAddress:
+        """Serves a program that listens on `port`, and returns its address once it does. After
+        `idle` seconds without a connection its pods end, and the next connection starts them.
+
+        A call with the same `name` updates it; `delete("service", name)` removes it. The other
+        options are `namespace`, `replicas`, `start_timeout`, and as in `run` `env`, `labels`,
+        `cpu`, `memory`, `volumes`, `secrets` and `pull_secrets`."""
+        return complete(serve(self, IO(), image, command, port, idle, options))
 
     def run_job(self, manifest: Manifest, namespace: str = "",
                 timeout: float | None = None) -> JobResult:
