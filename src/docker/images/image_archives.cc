@@ -15,8 +15,8 @@
 #include "base/status.h"
 #include "base/thread.h"
 #include "base/unique_fd.h"
-#include "docker/http/errors.h"
 #include "docker/images/image_lookup.h"
+#include "images/dockerfile/config_instructions.h"
 #include "runtime/image/byte_stream.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/image_export.h"
@@ -179,7 +179,7 @@ absl::Status ServeImageImport(const Context& context, Exchange& exchange) {
                            ParseNewTag(JoinNameAndTag(repository, exchange.Query("tag"))));
   }
   Json config = Json::Object();
-  if (!exchange.Query("changes").empty()) return Unsupported("changes");
+  SKIFF_RETURN_IF_ERROR(images::ApplyConfigChanges(exchange.QueryAll("changes"), &config));
   SKIFF_ASSIGN_OR_RETURN(const std::unique_ptr<runtime::Staging> staging,
                          context.store()->NewStaging());
   SKIFF_ASSIGN_OR_RETURN(image.diff_ids.emplace_back(), StageImportedLayer(*staging, exchange));
