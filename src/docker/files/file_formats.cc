@@ -12,7 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "base/status.h"
-#include "docker/http/errors.h"
+#include "images/dockerfile/config_instructions.h"
 
 namespace skiff::docker {
 namespace {
@@ -41,6 +41,12 @@ Json& ObjectMember(Json& parent, absl::string_view name) {
 
 // Variables, labels, ports and volumes are added to the container's. Other settings replace them.
 void ApplyCommitBody(Settings& body, Json* config) {
+  for (const std::string& variable : body.Strings("Env")) {
+    const std::pair<std::string, std::string> parts =
+        absl::StrSplit(variable, absl::MaxSplits('=', 1));
+    images::SetConfigVariable(parts.first, parts.second, config);
+  }
+  for (const auto& [name, value] : body.Map("Labels")) images::SetConfigLabel(name, value, config);
   for (const char* set : {"ExposedPorts", "Volumes"}) {
     for (const std::string& key : body.Keys(set))
       ObjectMember(*config, set).Member(key) = Json::Object();
@@ -101,7 +107,7 @@ absl::StatusOr<Json> CommittedConfig(Json config, const Json& body,
   Settings settings(body);
   ApplyCommitBody(settings, &config);
   SKIFF_RETURN_IF_ERROR(settings.Finish());
-  if (!changes.empty()) return Unsupported("changes");
+  SKIFF_RETURN_IF_ERROR(images::ApplyConfigChanges(changes, &config));
   return config;
 }
 
