@@ -179,13 +179,14 @@ absl::StatusOr<std::string> FileRoutes::Snapshot(const Target& target, const Jso
     for (const Json& word : words->items())
       absl::StrAppend(&command, command.empty() ? "" : " ", word.text());
   }
+  // The name of an unnamed build is not shown as a tag.
   const images::ImageTask task{context_.puller,         context_.nodes,
                                context_.loop,           context_.objects,
                                exchange.cancellation(), [](const std::string&) {}};
-  SKIFF_ASSIGN_OR_RETURN(const std::string reference,
-                         images::SnapshotContainer(
-                             task, container.pod(), target.name, command,
-                             {"", sdk::ClusterRepository(context_.name_space, "snapshot")}, edit));
+  SKIFF_ASSIGN_OR_RETURN(
+      const std::string reference,
+      images::SnapshotContainer(task, container.pod(), target.name, command,
+                                {"", sdk::ClusterRepository(context_.name_space, "build")}, edit));
   SKIFF_ASSIGN_OR_RETURN(const runtime::Image image, context_.store()->Find(reference));
   return image.id;
 }
