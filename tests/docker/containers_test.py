@@ -137,6 +137,15 @@ class LifeCycleTest(ContainerTest):
             self.assertIn("stranger", self.post(container, "start", status=500)["message"])
         self.assertEqual(self.state(container)["Status"], "created")
 
+    def test_a_failed_start_ends_an_attachment(self):
+        container = self.create(["true"], CapAdd=["INVENTED"])
+        connection = docker_engine.UnixConnection(self.engine.socket)
+        self.addCleanup(connection.close)
+        connection.request("POST", f"/containers/{container}/attach?stream=1&stdout=1")
+        output = connection.getresponse()
+        self.assertIn("INVENTED", self.post(container, "start", status=500)["message"])
+        self.assertEqual(output.read(), b"")
+
     def test_names(self):
         container = self.create(["true"], name="Web_1.a")
         self.assertEqual(self.info(container[:9])["Name"], "/Web_1.a")
@@ -181,6 +190,7 @@ class LifeCycleTest(ContainerTest):
         for name, value in {"CpusetCpus": "0", "BlkioWeight": 10, "PidMode": "container:x",
                             "Runtime": "kata", "SecurityOpt": ["apparmor=x"], "MaskedPaths": [],
                             "OomKillDisable": True, "UTSMode": "host", "Memory": 1,
+                            "PidsLimit": 1,
                             "MemorySwappiness": 0, "Sysctls": {"kernel.core_pattern": "x"},
                             "CpuShares": "many", "Invented": 1}.items():
             body = {"Image": IMAGE, "HostConfig": {name: value}}

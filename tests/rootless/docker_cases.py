@@ -31,6 +31,7 @@ class HostNetwork(Case):
             eventually(lambda address=address: get(address) == b"page\n")
         self.docker("kill", server)
         self.assertIsNone(get("127.0.0.1:9090"))
+        self.assertIn("HostConfig.Memory", self.fails("create", "-m", "64m", IMAGE))
         self.assertIn("only TCP", self.fails("create", "-p", "53/udp", IMAGE))
         reply = self.engine.request("POST", "/networks/create", {"Name": "shared"})[1]
         self.assertIn("do not isolate", reply["Warning"])

@@ -44,7 +44,7 @@ class CountedLease final : public FilesLease {
 
 absl::Status CheckPlatform(const std::string& image, const Json& config,
                            const std::string& platform) {
-  if (platform.empty()) return absl::OkStatus();
+  if (platform.empty() || config.TextOf("architecture").empty()) return absl::OkStatus();
   const std::vector<std::string> parts = absl::StrSplit(platform, '/');
   std::string architecture = parts.size() > 1 ? parts[1] : config.TextOf("architecture");
   if (architecture == "x86_64") architecture = "amd64";
@@ -214,6 +214,8 @@ absl::StatusOr<ContainerPtr> ContainerEngine::Create(const Json& request, const 
   container.image_id = image.id;
   SKIFF_RETURN_IF_ERROR(ReadCreateRequest(request, MemberOf(config, "config"), &container));
   SKIFF_ASSIGN_OR_RETURN(corev1::Pod pod, MakeContainerPod(container, warnings));
+  SKIFF_RETURN_IF_ERROR(
+      CheckHostLimitations(container.host_config, context_.cluster->HostLimitations(), warnings));
   SKIFF_ASSIGN_OR_RETURN(const EntryPtr entry, table_.Reserve(container.id, container.name));
   const ContainerTable::Lock lock(&table_, entry);
   absl::StatusOr<ContainerPtr> created = CreatePod(entry, container, std::move(pod));
@@ -289,6 +291,8 @@ absl::Status ContainerEngine::UpdateSettings(const EntryPtr& entry, const Json& 
   std::vector<std::string> earlier_warnings;
   SKIFF_ASSIGN_OR_RETURN(const corev1::Pod before, MakeContainerPod(*container, &earlier_warnings));
   SKIFF_ASSIGN_OR_RETURN(const corev1::Pod after, MakeContainerPod(record, warnings));
+  SKIFF_RETURN_IF_ERROR(CheckHostLimitations(
+      record.host_config, context_.cluster->HostLimitations(), &earlier_warnings));
   const corev1::ResourceRequirements& resources = after.spec().containers(0).resources();
   if (!api::LooksSame(resources, before.spec().containers(0).resources())) {
     SKIFF_RETURN_IF_ERROR(Resize(entry, resources));

@@ -15,8 +15,10 @@
 #include "absl/strings/strip.h"
 #include "api/container_annotations.h"
 #include "api/on_demand.h"
+#include "base/missing_feature.h"
 #include "base/status.h"
 #include "docker/containers/container_record.h"
+#include "docker/http/errors.h"
 #include "runtime/sysctls.h"
 
 namespace skiff::docker {
@@ -114,6 +116,7 @@ void ApplyCpu(Settings& host, corev1::ResourceRequirements* resources) {
 
 void ApplyProcessLimits(Settings& host, corev1::Pod* pod) {
   if (const int64_t pids = host.Int("PidsLimit"); pids > 0) {
+    if (pids < 4) host.Invalid("PidsLimit", "the minimum is 4, as Skiff's own processes may count");
     SetAnnotation(pod, api::kPidsLimitAnnotation, absl::StrCat(pids));
   }
   std::vector<std::string> ulimits;
@@ -128,6 +131,7 @@ void ApplySecurityOptions(Settings& host, corev1::SecurityContext* security) {
   for (const std::string& given : host.Strings("SecurityOpt")) {
     const std::string option = absl::StrReplaceAll(given, {{":", "="}});
     if (option == "no-new-privileges" || option == "no-new-privileges=true") {
+      if (security->privileged()) host.Refuse("SecurityOpt", "no-new-privileges with Privileged");
       security->set_allow_privilege_escalation(false);
     } else if (option == "seccomp=unconfined") {
       security->mutable_seccomp_profile()->set_type("Unconfined");
@@ -297,6 +301,29 @@ absl::Status ApplyHostConfig(const Json& host_config, corev1::Pod* pod,
   CheckRestartPolicy(host);
   SKIFF_RETURN_IF_ERROR(ApplyLogConfig(host.Object("LogConfig"), pod));
   return body.Finish();
+}
+
+absl::Status CheckHostLimitations(const Json& host_config,
+                                  const std::vector<HostLimitation>& limitations,
+                                  std::vector<std::string>* warnings) {
+  constexpr std::pair<const char*, const char*> kNeeds[] = {{"Memory", kMemoryLimitsFeature},
+                                                            {"NanoCpus", kCpuLimitsFeature},
+                                                            {"CpuQuota", kCpuLimitsFeature},
+                                                            {"CpuShares", kCpuLimitsFeature},
+                                                            {"PidsLimit", kPidLimitsFeature}};
+  for (const HostLimitation& limitation : limitations) {
+    const std::string why = absl::StrCat(limitation.detail, "; to fix it: ", limitation.remedy);
+    for (const auto& [setting, feature] : kNeeds) {
+      if (limitation.feature == feature && IntOf(host_config, setting) > 0) {
+        return Unsupported(absl::StrCat("HostConfig.", setting), why);
+      }
+    }
+    // As with Docker without root, the privileges hold within the user namespace.
+    if (limitation.feature == kPrivilegedFeature && MemberOf(host_config, "Privileged").boolean()) {
+      warnings->push_back("Privileged: " + why);
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Json> UpdateHostConfig(const Json& host_config, const Json& request) {

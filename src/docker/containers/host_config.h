@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "api/types.h"
 #include "docker/http/json.h"
+#include "skiff/cluster.h"
 
 namespace skiff::docker {
 
@@ -26,6 +27,11 @@ Json FullHostConfig(const Json& host_config);
 // that is malformed or that Skiff cannot honour.
 absl::Status ApplyHostConfig(const Json& host_config, corev1::Pod* pod,
                              std::vector<std::string>* warnings);
+
+// Refuses the limits that a host with these limitations would not enforce.
+absl::Status CheckHostLimitations(const Json& host_config,
+                                  const std::vector<HostLimitation>& limitations,
+                                  std::vector<std::string>* warnings);
 
 // Returns `host_config` with the changes of an update request. Fails as ApplyHostConfig does.
 absl::StatusOr<Json> UpdateHostConfig(const Json& host_config, const Json& request);

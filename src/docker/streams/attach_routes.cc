@@ -58,6 +58,15 @@ void AttachRoutes::AddRoutes(Router* router) {
   });
 }
 
+// A start that has failed may never have reached the shim, which would end the output.
+void AttachRoutes::AfterExit(const Container& container) {
+  if (container.error.empty()) return;
+  const MutexLock lock(&mutex_);
+  for (const Attachment& each : attachments_) {
+    if (each.container_id == container.id && each.output != nullptr) each.output->Interrupt();
+  }
+}
+
 // The pod's shim holds the output that a slow client has not taken, and ends with the pod.
 void AttachRoutes::BeforeRemove(const Container& container) {
   std::vector<Attachment> attached;

@@ -38,6 +38,7 @@ class AttachRoutes final : public Part, private ContainerHooks {
   };
 
   void AfterStart(const Container& container) override;
+  void AfterExit(const Container& container) override;
   void BeforeRemove(const Container& container) override;
 
   absl::Status Attach(Exchange& exchange);
