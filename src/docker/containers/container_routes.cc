@@ -64,7 +64,7 @@ void ContainerRoutes::AddRoutes(Router* router) {
   add("POST", "/wait", &ContainerRoutes::Wait);
   add("POST", "/rename", &ContainerRoutes::Rename);
   add("POST", "/update", &ContainerRoutes::Update);
-  add("DELETE", "", &ContainerRoutes::Remove);
+  router->Add("DELETE", "/containers/{name...}", this, &ContainerRoutes::Remove);
 }
 
 absl::Status ContainerRoutes::Start() {
@@ -260,9 +260,10 @@ absl::Status ContainerRoutes::Update(Exchange& exchange, const EntryPtr& entry) 
   return exchange.SendJson(JsonObject({{"Warnings", warnings}}));
 }
 
-absl::Status ContainerRoutes::Remove(Exchange& exchange, const EntryPtr& entry) {
+absl::Status ContainerRoutes::Remove(Exchange& exchange) {
   if (exchange.QueryBool("link"))
     return Unsupported("link", "a link lasts as long as its container");
+  SKIFF_ASSIGN_OR_RETURN(const EntryPtr entry, table_.Find(exchange.name()));
   SKIFF_RETURN_IF_ERROR(
       life_cycle_.Remove(entry, exchange.QueryBool("force"), exchange.QueryBool("v")));
   return exchange.Send(204);

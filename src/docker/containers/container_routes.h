@@ -38,7 +38,7 @@ class ContainerRoutes final : public Part {
   absl::Status Wait(Exchange& exchange, const EntryPtr& entry);
   absl::Status Rename(Exchange& exchange, const EntryPtr& entry);
   absl::Status Update(Exchange& exchange, const EntryPtr& entry);
-  absl::Status Remove(Exchange& exchange, const EntryPtr& entry);
+  absl::Status Remove(Exchange& exchange);
 
   // Returns the containers that match, the newest first.
   absl::StatusOr<std::vector<ContainerPtr>> Select(const Filters& filters);
