@@ -68,9 +68,10 @@ def main(_case: str, scratch: str, rounds: str) -> None:
         return [milliseconds(lambda: docker(socket, *words)) for _ in range(count)]
 
     try:
-        with skiff.Cluster(f"{scratch}/data", docker_socket=str(ours)), podman_service(theirs):
-            for socket in ours, theirs:
-                docker(socket, "load", "--input=image.tar")
+        with (skiff.Cluster(f"{scratch}/data", docker_socket=str(ours)) as cluster,
+              podman_service(theirs)):
+            cluster.load_image("image.tar")
+            docker(theirs, "load", "--input=image.tar")
             results = [(measure(ours, 20), measure(theirs, 5, f"--cgroup-parent=/{NAME}"))
                        for _ in range(int(rounds) + 1)][1:]  # The first warms up.
             client = sorted(milliseconds(lambda: docker(ours, "version")) for _ in range(11))
