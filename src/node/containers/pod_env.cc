@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -104,11 +105,11 @@ void AddService(const corev1::Service& service, Variables* out) {
   const std::string prefix =
       absl::AsciiStrToUpper(absl::StrReplaceAll(service.metadata().name(), {{"-", "_"}}));
   const std::string& ip = spec.cluster_ip();
-  Put(out, prefix + "_SERVICE_HOST", ip);
-  Put(out, prefix + "_SERVICE_PORT", absl::StrCat(spec.ports(0).port()));
+  out->emplace_back(prefix + "_SERVICE_HOST", ip);
+  out->emplace_back(prefix + "_SERVICE_PORT", absl::StrCat(spec.ports(0).port()));
   for (const corev1::ServicePort& port : spec.ports()) {
     if (port.name().empty()) continue;
-    Put(out,
+    out->emplace_back(
         absl::StrCat(prefix, "_SERVICE_PORT_",
                      absl::AsciiStrToUpper(absl::StrReplaceAll(port.name(), {{"-", "_"}}))),
         absl::StrCat(port.port()));
@@ -119,12 +120,24 @@ void AddService(const corev1::Service& service, Variables* out) {
     const std::string url =
         absl::StrCat(absl::AsciiStrToLower(protocol), "://", AddressWithPort(ip, port.port()));
     const std::string one = absl::StrCat(prefix, "_PORT_", port.port(), "_", protocol);
-    if (&port == &spec.ports(0)) Put(out, prefix + "_PORT", url);
-    Put(out, one, url);
-    Put(out, one + "_PROTO", absl::AsciiStrToLower(protocol));
-    Put(out, one + "_PORT", absl::StrCat(port.port()));
-    Put(out, one + "_ADDR", ip);
+    if (&port == &spec.ports(0)) out->emplace_back(prefix + "_PORT", url);
+    out->emplace_back(one, url);
+    out->emplace_back(one + "_PROTO", absl::AsciiStrToLower(protocol));
+    out->emplace_back(one + "_PORT", absl::StrCat(port.port()));
+    out->emplace_back(one + "_ADDR", ip);
   }
+}
+
+// Has the effect of Put, in linear time: a namespace may have thousands of Services.
+Variables WithoutRepeatedNames(Variables all) {
+  Variables out;
+  absl::flat_hash_map<std::string, size_t> places;
+  for (auto& variable : all) {
+    const auto [place, added] = places.try_emplace(variable.first, out.size());
+    if (added) out.emplace_back();
+    out[place->second] = std::move(variable);
+  }
+  return out;
 }
 
 }  // namespace
@@ -163,7 +176,7 @@ Variables ServiceVariables(const std::vector<api::ObjectPtr>& services,
     if ((!master && !own) || ip.empty() || ip == "None" || service.spec().ports().empty()) continue;
     AddService(service, &out);
   }
-  return out;
+  return WithoutRepeatedNames(std::move(out));
 }
 
 }  // namespace skiff::node

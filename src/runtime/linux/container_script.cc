@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -175,14 +176,12 @@ std::vector<std::pair<std::string, std::string>> Environment(const PodSpec& pod,
                                                              const Image& image, const User& user) {
   std::vector<std::pair<std::string, std::string>> env = {
       {"PATH", kDefaultPath}, {"HOSTNAME", HostnameIn(pod)}, {"HOME", user.home}};
+  absl::flat_hash_map<std::string, size_t> places;
+  for (size_t i = 0; i < env.size(); ++i) places[env[i].first] = i;
   const auto put = [&](const std::pair<std::string, std::string>& variable) {
-    for (auto& existing : env) {
-      if (existing.first == variable.first) {
-        existing.second = variable.second;
-        return;
-      }
-    }
-    env.push_back(variable);
+    const auto [place, added] = places.try_emplace(variable.first, env.size());
+    if (added) env.emplace_back();
+    env[place->second] = variable;
   };
   if (container.tty) put({"TERM", "xterm"});
   for (const auto& variable : image.env) put(variable);
