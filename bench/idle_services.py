@@ -27,10 +27,11 @@ from support.hosts import Namespace
 from support.real_cluster import Cluster, Pod, pid_with
 
 HTTPD = ["busybox", "httpd", "-f", "-p", "8080", "-h", "/bin"]
-AT_ONCE = {"terminationGracePeriodSeconds": 0}
+POD = {"terminationGracePeriodSeconds": 0, "enableServiceLinks": False}
 WAKE_UPS = 5
 PODMAN_PORT = 18080
 BATCH = 50
+WARM_UP = 300  # So many applications fill the store's history, whose size is fixed.
 Samples = list[float]
 
 
@@ -50,7 +51,7 @@ def await_response(address: str, port: int = 80) -> None:
 
 
 def httpd_app(cluster: Cluster, name: str) -> App:
-    app = App(cluster, name, pod=AT_ONCE, container={"command": HTTPD})
+    app = App(cluster, name, pod=POD, container={"command": HTTPD})
     app.create()
     return app
 
@@ -117,7 +118,7 @@ def report_awake(cluster: Cluster, rounds: int, seconds: int) -> None:
 
 
 def report_memory(cluster: Cluster, count: int) -> None:
-    """Each application has run once. The first batch is left out, as it starts what all share."""
+    """Each application has run once. Its events still count."""
     def resident_kib_after(first: int, last: int) -> int:
         for start in range(first, last, BATCH):
             for app in [httpd_app(cluster, f"app-{number}")
@@ -127,8 +128,8 @@ def report_memory(cluster: Cluster, count: int) -> None:
         status = Path(f"/proc/{cluster.process.pid}/status").read_text()
         return int(status.split("RssAnon:")[1].split()[0])
 
-    before = resident_kib_after(0, BATCH)
-    after = resident_kib_after(BATCH, BATCH + count)
+    before = resident_kib_after(0, WARM_UP)
+    after = resident_kib_after(WARM_UP, WARM_UP + count)
     print("skiff kib_per_application", (after - before) / count)
     print("skiff anonymous_mib", after / 1024)
 

@@ -32,7 +32,7 @@ def application(name: str, idle: str) -> list[dict[str, Any]]:
          "metadata": {"name": name, "annotations": asleep},
          "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": {
              "metadata": {"labels": labels},
-             "spec": {"containers": [
+             "spec": {"enableServiceLinks": False, "containers": [
                  {"name": "web", "image": IMAGE, "command": ["sh", "-c", SERVE, name]}]}}}}]
 
 
@@ -51,7 +51,7 @@ def main() -> None:
     names = [f"app-{number}" for number in range(200)]
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with (tempfile.TemporaryDirectory() as directory,
-          skiff.Cluster(f"{directory}/cluster", max_pods=250) as cluster):
+          skiff.Cluster(f"{directory}/cluster") as cluster):
         subprocess.run(["sh", HERE.parent / "make-image.sh", IMAGE, f"{directory}/image.tar"],
                        check=True)
         cluster.load_image(f"{directory}/image.tar")

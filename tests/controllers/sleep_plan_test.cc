@@ -62,7 +62,7 @@ SleepObserved ObservedOf(const SleepCase& one) {
 }
 
 template <typename T>
-const T& Written(const Plan& plan, size_t index) {
+const T& PlannedObject(const Plan& plan, size_t index) {
   REQUIRE(plan.writes.size() > index);
   REQUIRE(plan.writes[index].object->GetDescriptor() == T::descriptor());
   return static_cast<const T&>(*plan.writes[index].object);
@@ -142,8 +142,8 @@ TEST_CASE("the phase of a sleeping Service and the replicas of its workload") {
   const SleepObserved observed = ObservedOf(one);
   SleepMemory memory{one.state, observed.now - absl::Seconds(one.seconds_in_state)};
   const Plan plan = PlanSleep(observed, &memory);
-  const auto& workload = Written<appsv1::Deployment>(plan, 0);
-  const auto& service = Written<corev1::Service>(plan, 1);
+  const auto& workload = PlannedObject<appsv1::Deployment>(plan, 0);
+  const auto& service = PlannedObject<corev1::Service>(plan, 1);
   CHECK(api::SleepPhaseOf(service) == one.phase);
   CHECK(workload.spec().replicas() == one.replicas_after);
   CHECK(api::AsleepReplicasOf(workload) == (one.phase == kAsleep ? 2 : 0));
@@ -160,7 +160,7 @@ TEST_CASE("a StatefulSet that deletes its claims when it is scaled down does not
           "status":{"replicas":1,"readyReplicas":1,"updatedReplicas":1}})")};
   SleepMemory memory{SleepState::kRunning, absl::UnixEpoch()};
   const Plan plan = PlanSleep(observed, &memory);
-  CHECK(api::SleepPhaseOf(Written<corev1::Service>(plan, 0)) == SleepPhase::kUnsupported);
+  CHECK(api::SleepPhaseOf(PlannedObject<corev1::Service>(plan, 0)) == SleepPhase::kUnsupported);
   CHECK(plan.writes.size() == 1);
 }
 
@@ -169,7 +169,7 @@ TEST_CASE("a cluster without a pod network puts nothing to sleep") {
   observed.has_pod_network = false;
   SleepMemory memory{SleepState::kRunning, absl::UnixEpoch()};
   const Plan plan = PlanSleep(observed, &memory);
-  CHECK(api::SleepPhaseOf(Written<corev1::Service>(plan, 0)) == SleepPhase::kUnsupported);
+  CHECK(api::SleepPhaseOf(PlannedObject<corev1::Service>(plan, 0)) == SleepPhase::kUnsupported);
 }
 
 }  // namespace

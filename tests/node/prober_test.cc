@@ -74,7 +74,8 @@ TEST_CASE("TheFirstDelayCountsFromTheStartOfTheContainer") {
 
 TEST_CASE("an eager probe keeps its initial delay, and then notices readiness at once") {
   Table table;
-  table.Start(ProbeKind::kReadiness, R"({"initialDelaySeconds":5,"periodSeconds":60})");
+  table.Start(ProbeKind::kReadiness,
+              R"({"initialDelaySeconds":5,"periodSeconds":60,"failureThreshold":3})");
   table.prober->CheckEagerly();
   table.sim.RunFor(absl::Milliseconds(4999));
   CHECK(table.asked == 0);

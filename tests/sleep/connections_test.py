@@ -10,7 +10,7 @@ import unittest
 from sleep import apps
 from sleep.apps import GREETER, HTTPD, NETWORKING, App, connect, converse, get
 from support import eventually, lan
-from support.hosts import TCP, UDP, Answer
+from support.hosts import TCP, UDP, Answer, exchange, server_of
 from support.real_cluster import PODS, Cluster, host_on_a_lan
 
 HOST = {4: "192.0.2.1", 6: "2001:db8::1"}
@@ -107,6 +107,19 @@ class Connections(unittest.TestCase):
                     self.assertEqual(Answer(*client.recv(200).decode().split()), wanted)
             # The kernel sends new connections to the pod itself.
             self.assertFalse(is_held(self.cluster.node_namespace(), app))
+
+    def test_a_local_traffic_policy_and_session_affinity(self):
+        app = self.app("sticky", pod=on("node-1"), notes={"idle-after": "1h"}, service={
+            "type": "LoadBalancer", "externalTrafficPolicy": "Local", "sessionAffinity": "ClientIP",
+            "ports": [{"port": 81, "targetPort": 8080}]})
+        # A load balancer would send nothing to a node that reports no endpoint.
+        self.assertEqual(get(self.outside, HOST[4], app.spec["healthCheckNodePort"])[0], 200)
+        clients = [self.enterContext(connect(*path)) for path in (
+            (self.outside, HOST[4], app.spec["ports"][0]["nodePort"]), (self.near, app.ip, 81))]
+        with app.serve():
+            self.assertEqual([server_of(exchange(client)) for client in clients], ["sticky"] * 2)
+        self.assertIn(f"{self.near.ip} . {app.ip} ",
+                      self.cluster.node_namespace().sh("nft list map ip skiff affinity"))
 
     def test_a_datagram_wakes_and_a_stream_of_them_keeps_awake(self):
         app = self.app("udp", protocols=("UDP",), pod=on("node-1"))
