@@ -590,7 +590,6 @@ SKIFF_API skiff_code skiff_log_stream_next(skiff_log_stream* stream, int64_t tim
 SKIFF_API void skiff_log_stream_free(skiff_log_stream** stream);
 
 /* ---- patch, scale, exec and Jobs --------------------------------------------------------------
- */
 
 /* Applies a patch, which is JSON. `type`: "merge" (RFC 7386; also NULL), "strategic" (lists merge
  * by their keys; not for custom resources) or "json" (RFC 6902). `patched` (may be NULL) gets the
@@ -643,12 +642,8 @@ SKIFF_API skiff_code skiff_exec_open(skiff_cluster* cluster, const char* name_sp
  * The first three run as pods in `name_space`. They take "secrets":[NAME…] as variables, and
  * "network" as skiff_job_run does. "pipInstall" also takes files of this machine:
  * "requirements":[PATH…] and "wheels":[PATH…].
- * "dockerfile" (docs/dockerfiles.md) has "context" (the path of a directory or tar), and optionally
- *   "path" (in the context, or absolute) or "text", "target", "args":{NAME:VALUE},
- *   "labels":{NAME:VALUE}, "secrets":{ID:BASE64}, "tags":[NAME…], "noCache":true, "pull":true,
- *   "logins":{HOST:{"username","password","identityToken"}}; and for the pods of RUN "network"
- *   ("none" or "host"), "hosts":{NAME:ADDRESS}, "podLabels":{KEY:VALUE}, "memoryBytes", "shmBytes".
- * An error of the file names its line. UNSUPPORTED: the file needs a feature that Skiff lacks.
+ * docs/dockerfiles.md lists the members of "dockerfile". An error of the file names its line.
+ * UNSUPPORTED: the file needs a feature that Skiff lacks.
  * `on_progress` (may be NULL) gets text on a thread of the cluster: the steps, pulls, and the
  * output of commands. `*reference` is the caller's. INVALID: the definition; the message names the
  * member or step. CONFLICT: a step failed, and the message has its command and the end of its
@@ -1207,8 +1202,7 @@ SKIFF_API skiff_code skiff_sandbox_from_link(const char* pod, const skiff_sandbo
 
 /* Lists the sandboxes that match a label selector, which may be NULL. `*json` gets
  * [{"name","namespace","state","detail","image","labels","createdMs"}] and is the caller's; "state"
- * is "starting", "running", "paused", "stopped" or "ended". INVALID: the selector. Blocks for one
- * list. */
+ * is "starting", "running", "paused", "stopped" or "ended". INVALID: the selector. Blocks. */
 SKIFF_API skiff_code skiff_sandbox_list(skiff_cluster* cluster, const char* name_space,
                                         const char* labels, char** json, skiff_error** error);
 
@@ -1268,13 +1262,11 @@ SKIFF_API skiff_code skiff_forward_last_error(const skiff_forward* forward, skif
  * ignored. Blocks until connections that are being opened have succeeded or failed. */
 SKIFF_API void skiff_forward_free(skiff_forward** forward);
 
-/* Serves a program that listens on a TCP port, behind a Service that sleeps while it is idle
- * (docs/idle-services.md). Options: name, command, idleMs (10 minutes; negative for never),
- * replicas, env, labels, cpu, memory, volumes, secrets, pullSecrets and startTimeoutMs. A call with
- * the same name updates it, and deleting the Service removes it. `*json` gets {"name","namespace",
- * "host","port"} and is the caller's. ALREADY_EXISTS: another object has the name. NOT_FOUND: the
- * image. CONFLICT: the program exits. UNSUPPORTED: it cannot sleep on this cluster. TIMEOUT. Blocks
- * until the program listens, for at most startTimeoutMs (5 minutes). */
+/* Serves a program behind a Service that sleeps (docs/idle-services.md). Options: name, command,
+ * idleMs (negative: never), replicas, env, labels, cpu, memory, volumes, secrets, pullSecrets and
+ * startTimeoutMs. `*json` gets {"name","namespace","host","port"} and is the caller's. NOT_FOUND:
+ * the image. ALREADY_EXISTS: another object has the name. CONFLICT: the program exits. UNSUPPORTED:
+ * it cannot sleep here. Blocks until it listens, for at most startTimeoutMs; then TIMEOUT. */
 SKIFF_API skiff_code skiff_serve(skiff_cluster* cluster, const char* name_space, const char* image,
                                  uint16_t port, const char* options, char** json,
                                  skiff_error** error);
@@ -1513,7 +1505,6 @@ SKIFF_API skiff_code skiff_sandbox_pool_close(skiff_sandbox_pool* pool, skiff_er
 
 /* Closes the pool, frees the handle and sets `*pool` to NULL; NULL is accepted. No other thread may
  * be using the handle. Blocks for the requests that delete the pods, but not until they are gone.
- */
 SKIFF_API void skiff_sandbox_pool_free(skiff_sandbox_pool** pool);
 
 /* ---- members and snapshots --------------------------------------------------------------------
@@ -1629,14 +1620,13 @@ SKIFF_API void skiff_options_set_test_api(skiff_options* options, int on);
  * customresourcedefinition-controller, daemonset-controller, deployment-controller,
  * disruption-controller, endpoints-controller, endpointslice-controller,
  * endpointslice-mirroring-controller, ephemeral-volume-controller, event-ttl, garbage-collector,
- * horizontal-pod-autoscaler, ingress-status-controller, job-controller,
- * job-pipeline-controller, job-queue-controller, node-feature-controller,
+ * horizontal-pod-autoscaler, ingress-status-controller, job-controller, job-pipeline-controller,
+ * job-queue-controller, node-feature-controller,
  * kube-apiserver-serving-clustertrustbundle-publisher-controller,
- * podcertificaterequest-cleaner-controller, local-path-provisioner,
- * local-path-reclaim-controller, namespace-controller, node-controller, node-ipam-controller,
- * persistentvolume-attach-detach-controller,
- * persistentvolume-binder-controller, persistentvolume-protection-controller,
- * persistentvolumeclaim-usage-controller,
+ * podcertificaterequest-cleaner-controller, local-path-provisioner, local-path-reclaim-controller,
+ * namespace-controller, node-controller, node-ipam-controller,
+ * persistentvolume-attach-detach-controller, persistentvolume-binder-controller,
+ * persistentvolume-protection-controller, persistentvolumeclaim-usage-controller,
  * persistentvolumeclaim-protection-controller, pod-garbage-collector, replicaset-controller,
  * replication-controller, resourcequota-controller, root-ca-certificate-publisher-controller,
  * service-cidr-controller, service-ip-address-controller, service-lb-controller,

@@ -50,6 +50,11 @@ void BeginEndingPod(const NodeContext& node, absl::Time now, PodRecord& pod) {
   }
 }
 
+template <typename... Parts>
+void ForgetInAll(const std::string& uid, Parts&... parts) {
+  (parts.Forget(uid), ...);
+}
+
 client::WatchOptions OfNode(const std::string& name) {
   client::WatchOptions options;
   options.field_selector = absl::StrCat("spec.nodeName=", name);
@@ -533,11 +538,7 @@ void Node::Sync(const std::string& uid) {
     if (pod->runtime == nullptr ||
         (pod->removed && (pod->detached || context_.NetworkOf(*pod->runtime) == nullptr))) {
       CancelTimers(*pod);
-      probes_.Forget(uid);
-      freezer_.Forget(uid);
-      volumes_.Forget(uid);
-      devices_.Forget(uid);
-      run_inputs_.Forget(uid);
+      ForgetInAll(uid, probes_, freezer_, volumes_, devices_, run_inputs_);
       unfinished_.erase(uid);
       pods_.erase(uid);
       return;

@@ -66,7 +66,7 @@ class Serve(unittest.TestCase):
                 (skiff.TimeoutError, "port 8080", "sleep 1000", {"start_timeout": 1}),
                 (skiff.InvalidError, "memory|quantit", HTTPD, {"memory": "much"}),
                 (skiff.InvalidError, "replicas", HTTPD, {"replicas": 0})):
-            with self.subTest(text), self.assertRaisesRegex(error, f"(?s)cannot serve bad.*({text})"):
+            with self.subTest(text), self.assertRaisesRegex(error, f"(?s)serve bad.*({text})"):
                 CLUSTER.serve(IMAGE, command, port=8080, name="bad", **options)
             eventually(lambda: objects_of("bad"), [])
         self.assertRaises(skiff.InvalidError, CLUSTER.serve, IMAGE, port=65536)

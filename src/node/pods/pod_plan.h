@@ -92,7 +92,7 @@ struct PodMemory {
   std::optional<absl::Time> shim_deadline;  // What this kubelet last told the pod's shim.
   // What the pod asks for and the host cannot provide, a line each. Nothing until it is checked.
   std::optional<std::string> unmet_requests;
-  int64_t signal_serial = 0;  // Of the last api::SignalRequest that was handled.
+  int64_t signal_serial = 0;         // Of the last api::SignalRequest that was handled.
   std::optional<PauseReport> pause;  // Nothing for a pod that has never been asked to pause.
   bool suspends_probes = false;
 };
