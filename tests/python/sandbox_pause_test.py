@@ -200,6 +200,12 @@ class IdleTimeouts(Case):
             self.assertEqual(connection.find_sandbox(box.name).read_file("/kept"), b"x")
         self.assertEqual(box.exec("cat /kept").stdout, b"x")
 
+    def test_a_stop_does_not_undo_set_lifetime(self):
+        box = self.sandbox(idle_timeout=1, idle_action="stop")
+        box.set_lifetime(86400)
+        eventually(lambda: state_of(box), "stopped")
+        self.assertIn(b"skiff-init 86400", box.exec(["ps"]).stdout)
+
     def test_no_call_resumes_what_a_user_has_stopped(self):
         box = self.sandbox(idle_timeout=1, idle_action="stop")
         for wait_first in (False, True):
@@ -231,7 +237,6 @@ class IdleTimeouts(Case):
             time.sleep(1.5)
             self.assertEqual([each.state for each in CLUSTER.sandboxes("of=pool")], ["running"])
             with pool.acquire() as box:
-                box.exec("echo")
                 eventually(lambda: state_of(box), "paused")
                 self.assertEqual(box.exec("echo").exit_code, 0)
 

@@ -57,6 +57,9 @@ class Serve(unittest.TestCase):
             eventually(lambda: objects_of("site"), ["services", "deployments"])
             self.assertEqual(serve("two", 600), first)
             self.assertEqual(page(first), b"two\n")
+            with self.assertRaises(skiff.InvalidError):
+                remote.serve(IMAGE, HTTPD, port=9090, name="site", memory="much")
+            self.assertEqual(page(first), b"two\n")
             self.assertEqual(serve("three", None), first)
             eventually(lambda: page(first), b"three\n")
 

@@ -162,7 +162,10 @@ absl::Status SandboxRuntime::FreezeContainer(const std::string& pod_uid,
 bool SandboxRuntime::IsFrozen(const std::string& pod_uid, const ContainerState& container) {
   if (!cgroups_.usable()) return false;
   const std::string group = cgroups_.V2(Group(pod_uid, LeafOfAttempt(container)));
-  return IsSetFrozen(group) || IsSetFrozen(PausedGroupOf(group));
+  if (!IsSetFrozen(PausedGroupOf(group))) return IsSetFrozen(group);
+  // A kubelet that was killed may have frozen or thawed only some of a sandbox's groups.
+  FreezeSandboxGroups(group, container.pid).IgnoreError();
+  return true;
 }
 
 bool SandboxRuntime::HadSessions(const std::string& pod_uid, const ContainerState& container) {

@@ -8,6 +8,7 @@
 #include "api/codec.h"
 #include "base/close_on_fork.h"
 #include "base/fork_safety.h"
+#include "base/pod_pause.h"
 #include "base/poll_for.h"
 #include "base/status.h"
 #include "http/client.h"
@@ -296,7 +297,16 @@ class PodSandbox final : public Sandbox {
     const absl::StatusOr<corev1::Pod> pod = identity_.link->GetPod();
     if (!pod.ok()) return identity_.Diagnose(pod.status());
     SKIFF_RETURN_IF_ERROR(identity_.Explain(CheckNewLifetime(*pod, lifetime, SystemClock().Now())));
-    return InSession([&](SessionStream stream) { return SetSandboxLifetime(stream, lifetime); });
+    return InSession([&](SessionStream stream) -> absl::Status {
+      // It is recorded first, while the open session keeps the sandbox from being idle.
+      if (pod->metadata().labels().contains(kIdleActionLabel)) {
+        SKIFF_RETURN_IF_ERROR(identity_.link->WithCluster([&](Cluster& cluster) -> absl::Status {
+          SKIFF_ASSIGN_OR_RETURN(const corev1::Pod now, CurrentPod(cluster));
+          return RecordLifetime(cluster, now, lifetime);
+        }));
+      }
+      return SetSandboxLifetime(stream, lifetime);
+    });
   }
 
   absl::StatusOr<SandboxUsage> Usage() override {
@@ -379,8 +389,14 @@ class PodSandbox final : public Sandbox {
 
   absl::StatusOr<std::string> Snapshot(const std::string& name) override {
     // This fails if the sandbox has ended; its name may be another's by now.
-    const absl::Status reached = Stat("/", {}).status();
-    if (ReasonOfSandboxError(reached) != "SandboxPaused") SKIFF_RETURN_IF_ERROR(reached);
+    // The session stays open, so that the sandbox is not idle meanwhile.
+    const auto files = WithFiles({}, [](SessionFiles& opened) -> absl::StatusOr<SessionFiles> {
+      SKIFF_RETURN_IF_ERROR(opened.Stat("/").status());
+      return std::move(opened);
+    });
+    if (ReasonOfSandboxError(files.status()) != "SandboxPaused") {
+      SKIFF_RETURN_IF_ERROR(files.status());
+    }
     return identity_.link->SaveImage(name);
   }
 

@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "sdk/objects/objects.h"
 #include "sdk/pods/workload_pods.h"
+#include "sdk/sandboxes/stopped_pod.h"
 #include "sdk/waits/cluster_access.h"
 #include "sdk/waits/operation.h"
 
@@ -112,7 +113,8 @@ absl::Status PauseSandboxPod(Cluster& cluster, const corev1::Pod& pod) {
         return reason == kPauseRequested || reason == kPauseUnsupported || reason == kPauseFailed;
       });
   absl::Status outcome = now.ok() ? OutcomeOfPause(*now) : now.status();
-  if (!outcome.ok()) set("null").IgnoreError();
+  // A new value of kResumeAnnotation also makes the kubelet forget the failure.
+  if (!outcome.ok()) set("null," + NewResumeMember()).IgnoreError();
   return outcome;
 }
 
@@ -133,6 +135,14 @@ absl::Status UnpauseSandboxPod(Cluster& cluster, const corev1::Pod& pod) {
 
 absl::Status RequestIdleWake(Cluster& cluster, const corev1::Pod& pod) {
   return PatchPauseAnnotations(cluster, pod, NewResumeMember());
+}
+
+absl::Status RecordLifetime(Cluster& cluster, const corev1::Pod& pod, absl::Duration lifetime) {
+  const int64_t seconds = lifetime < absl::Seconds(INT32_MAX)
+                              ? absl::ToInt64Seconds(absl::Ceil(lifetime, absl::Seconds(1)))
+                              : 0;
+  return PatchPauseAnnotations(
+      cluster, pod, AnnotationMember(kLifetimeAnnotation, absl::StrCat("\"", seconds, "\"")));
 }
 
 absl::Status MarkStoppedByUser(Cluster& cluster, const corev1::Pod& pod, bool stopped) {

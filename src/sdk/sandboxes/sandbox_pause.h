@@ -22,6 +22,8 @@ absl::Status PauseSandboxPod(Cluster& cluster, const corev1::Pod& pod);
 absl::Status UnpauseSandboxPod(Cluster& cluster, const corev1::Pod& pod);
 // Asks the kubelet to thaw a pod that is idle, and does not wait.
 absl::Status RequestIdleWake(Cluster& cluster, const corev1::Pod& pod);
+// Sets kLifetimeAnnotation, so that a stop for being idle does not undo Sandbox::SetLifetime.
+absl::Status RecordLifetime(Cluster& cluster, const corev1::Pod& pod, absl::Duration lifetime);
 // Sets or removes kStoppedByUserAnnotation, if the pod has an idle timeout.
 absl::Status MarkStoppedByUser(Cluster& cluster, const corev1::Pod& pod, bool stopped);
 

@@ -54,6 +54,8 @@ void SetStoppedSpec(const corev1::Pod& pod, corev1::PodSpec* spec) {
   if (status != nullptr && !status->image_id().empty()) container->set_image(status->image_id());
   if (container->command_size() == 2) {  // A sandbox from a pool does not wait for a claim again.
     container->set_command(1, container->command(1).substr(0, container->command(1).find(',')));
+    const std::string lifetime = api::PodAnnotation(pod, kLifetimeAnnotation);
+    if (!lifetime.empty()) container->set_command(1, lifetime);
   }
 }
 

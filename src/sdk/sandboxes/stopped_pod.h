@@ -12,6 +12,9 @@
 
 namespace skiff::sdk {
 
+// A pod annotation: the lifetime after the next resume in seconds, or 0 for none.
+inline constexpr char kLifetimeAnnotation[] = "skiff.dev/sandbox-lifetime";
+
 // kFailedPrecondition: the pod could not be replaced at once, or its files could not be restored.
 absl::Status CheckSandboxCanStop(const corev1::Pod& pod);
 

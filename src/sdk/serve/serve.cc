@@ -34,13 +34,13 @@ class ServeCall {
   absl::StatusOr<ServiceAddress> Run() {
     SKIFF_ASSIGN_OR_RETURN(const bool existed, ExistsAsServed(service_));
     SKIFF_RETURN_IF_ERROR(ExistsAsServed(deployment_).status());
-    SKIFF_RETURN_IF_ERROR(
-        cluster_.Apply(sdk::ServiceOfServe(options_), options_.name_space).status());
-    absl::StatusOr<ServiceAddress> address = Deploy();
-    if (!address.ok() && !existed) {
-      cluster_.Delete(deployment_).IgnoreError();
-      cluster_.Delete(service_).IgnoreError();
-    }
+    SKIFF_RETURN_IF_ERROR(CheckDeployment());
+    const std::string service = sdk::ServiceOfServe(options_);
+    // Of concurrent calls with one name, only the one that has created the Service may delete it.
+    const bool created = !existed && cluster_.Create(service, options_.name_space).ok();
+    const absl::Status applied = cluster_.Apply(service, options_.name_space).status();
+    absl::StatusOr<ServiceAddress> address = applied.ok() ? Deploy() : applied;
+    if (!address.ok() && created) cluster_.Delete(service_).IgnoreError();
     return address;
   }
 
@@ -56,6 +56,18 @@ class ServeCall {
     if ((*found)->meta().labels().contains(sdk::kServedLabel)) return true;
     return absl::AlreadyExistsError(
         absl::StrCat(ref.kind, "/", ref.name, " exists, and `serve` has not created it"));
+  }
+
+  // A dry run, so that bad options change nothing of an application that is running.
+  absl::Status CheckDeployment() {
+    SKIFF_ASSIGN_OR_RETURN(const std::string manifest, sdk::DeploymentOfServe(options_, "dry-run"));
+    const std::string path = absl::StrCat(
+        "/apis/apps/v1/namespaces/", options_.name_space.empty() ? "default" : options_.name_space,
+        "/deployments?dryRun=All");
+    SKIFF_ASSIGN_OR_RETURN(const ApiResponse response, cluster_.Request({"POST", path, manifest}));
+    if (response.status != 400 && response.status != 422) return absl::OkStatus();
+    SKIFF_ASSIGN_OR_RETURN(const api::JsonValue why, api::JsonValue::Parse(response.body));
+    return absl::InvalidArgumentError(why.TextOf("message"));
   }
 
   absl::StatusOr<ServiceAddress> Deploy() {

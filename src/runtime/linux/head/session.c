@@ -172,7 +172,9 @@ static void begin_session(char** w) {
   const char* op = next_op(&place);
   if (strcmp(op, "reserve") == 0) {
     reserve_sandbox(&place, &request);
+    set_has_client(&place, 0); /* The handle keeps the session for a call that may never come. */
     op = next_op(&place);
+    set_has_client(&place, 1);
   }
   if (strcmp(op, "awake") == 0) {
     confirm_awake(&place);
