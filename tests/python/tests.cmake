@@ -16,3 +16,6 @@ foreach(source IN LISTS python_tests)
       ENVIRONMENT "${python_environment}")
   endif()
 endforeach()
+if(NOT SKIFF_SANITIZE MATCHES "thread")  # These mostly wait for idle times.
+  set_tests_properties(python/sandbox_pause_test python/serve_test PROPERTIES TIMEOUT 300)
+endif()

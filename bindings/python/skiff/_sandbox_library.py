@@ -53,6 +53,7 @@ _FALLIBLE: dict[str, tuple[Any, ...]] = {
     "sandbox_set_lifetime": (_V, _L),
     "sandbox_stop": (_V,),
     "sandbox_pause": (_V,),
+    "sandbox_snapshot": (_V, _S, _PV),
     "sandbox_terminate": (_V,),
     "sandbox_resume": (_V, _L),
     "sandbox_usage": (_V, _PV),

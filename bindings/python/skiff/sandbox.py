@@ -259,8 +259,7 @@ class Sandbox:
 
     def snapshot(self, name: str | None = None) -> str:
         """Saves the files, without volumes, as an image, and returns its reference."""
-        self.stat("/")  # Raises if the sandbox has ended; its name may be another's by now.
-        return self._client.save_container_image(self.name, "main", self.namespace, name)
+        return take(self._handle.open(lib.skiff_sandbox_snapshot, text(name))).decode()
 
     def connect(self, port: int) -> socket.socket:
         """Returns a stream socket to a TCP port on the sandbox's loopback interface, also without a
