@@ -56,6 +56,16 @@ class Local(ImageTest):
         self.docker("image", "prune", "-af", "--filter", "label=pruned")
         self.assertEqual(self.listed("moving"), [])
 
+    def test_a_container_keeps_its_image(self):
+        image = self.docker("import", "-", "used", input=busybox_layer(), text=False).decode()
+        container = self.docker("create", "used", "/bin/echo", "ran")
+        self.assertIn("(must force)", self.fails("rmi", "used"))
+        self.assertEqual(self.docker("rmi", "-f", "used"), "Untagged: used:latest")
+        self.assertNotIn(image, self.docker("image", "prune", "-f"))
+        self.assertEqual(self.docker("start", "-a", container), "ran")
+        self.docker("rm", container)
+        self.assertEqual(self.docker("rmi", image), f"Deleted: {image}")
+
     def test_save_and_load(self):
         self.docker("tag", IMAGE, "saved:v1")
         self.docker("tag", IMAGE, "saved:v2")
@@ -63,10 +73,17 @@ class Local(ImageTest):
         self.docker("rmi", "saved:v1", "saved:v2")
         self.assertEqual(self.docker("load", input=archive, text=False),
                          b"Loaded image: saved:v1\nLoaded image: saved:v2")
-        self.assertEqual(self.engine.inspect("saved:v2", "image")["Config"]["Cmd"], ["sh"])
+        self.assertEqual(self.engine.inspect("saved:v2", "image")["Id"],
+                         self.engine.inspect(IMAGE, "image")["Id"])
         self.assertIn(b"load the image archive",
                       self.fails("load", input=archive[:99999], text=False))
         self.assertIn("No such image", self.fails("save", "-o", self.directory / "none", "absent"))
+
+    def test_an_image_with_the_same_config_and_other_files_is_another_image(self):
+        for content in (b"one", b"two"):
+            image = Image(tar(file("name", content)))
+            self.docker("load", input=image.archive("twin:v1"), text=False)
+            self.assertEqual(self.engine.inspect("twin:v1", "image")["Id"], image.config["digest"])
 
     def test_import_from_a_url(self):
         content = tar(file("name", b"remote"))
@@ -127,6 +144,7 @@ class Pulls(ImageTest):
         self.docker("rmi", f"{name}:v1", f"{name}:v2")
         self.docker("pull", "-a", name)
         self.assertEqual(self.listed(name), [f"{name}:v1", f"{name}:v2"])
+        self.assertEqual(self.docker("run", "--rm", f"{name}:v1", "/bin/echo", "ran"), "ran")
         self.docker("logout", registry.host)
         self.assertIn("pull access denied", self.fails("pull", f"{name}:v1"))
 

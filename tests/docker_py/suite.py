@@ -14,10 +14,10 @@ import types
 from xml.etree import ElementTree
 
 import support
-from images.image_case import Image, file, tar
+from images.image_case import Image, directory, file, tar
 from images.registries import RealRegistry
 from support.docker_engine import PYTHON_PACKAGES, Engine, busybox_layer
-from support.image import BUSYBOX, add_entry
+from support.image import BUSYBOX
 
 NOT_RUN = ("swarm", "plugin", "internet")
 REQUIRED_SHARE = 0.9
@@ -36,16 +36,19 @@ def kind_of(test, exceptions):
     return next((exceptions[prefix] for prefix in prefixes if prefix in exceptions), None)
 
 
-def start_mirror(directory, cleanup):
+def start_mirror(folder, cleanup):
     """Returns the path of a registries file that sends every pull to the mirror."""
-    registry = RealRegistry(types.SimpleNamespace(dir=directory, cleanup=cleanup))
-    alpine = busybox_layer(lambda layer: add_entry(layer, "etc/alpine-release", b"3\n"))
+    registry = RealRegistry(types.SimpleNamespace(dir=folder, cleanup=cleanup))
+    # What the tests use of Alpine's files.
+    alpine = busybox_layer(), tar(
+        directory("var/opt"),
+        file("etc/passwd", b"root:x:0:0::/root:/bin/sh\npostgres:x:70:70::/:/bin/sh\n"))
     for name in ("alpine:3.10", "alpine:latest"):
-        registry.push(Image(alpine, Cmd=["/bin/sh"], Hostname=name[7:]), f"library/{name}")
+        registry.push(Image(*alpine, Cmd=["/bin/sh"], Hostname=name[7:]), f"library/{name}")
     registry.push(Image(busybox_layer(), Cmd=["sh"]), "library/busybox:latest")
     registry.push(Image(busybox_layer(), tar(file("hello", b"hello\n")), Cmd=["cat", "/hello"]),
                   "library/hello-world:latest")
-    path = directory / "registries.json"
+    path = folder / "registries.json"
     path.write_text(json.dumps({"mirrors": {"*": {"endpoint": [f"http://{registry.host}"]}},
                                 "disable-default-registry-endpoint": True}))
     return path
@@ -57,17 +60,18 @@ def run_file(work, selection, registries, exceptions):
     report = work / "reports" / f"{name.replace('/', '-')}.xml"
     report.unlink(missing_ok=True)
     with contextlib.ExitStack() as stack:
-        directory = support.temporary_directory(stack.callback)
-        engine = Engine(directory, images=None, options=("--registries", registries))
+        home = support.temporary_directory(stack.callback)
+        engine = Engine(home, images=None, options=("--registries", registries))
         stack.callback(engine.close)
         engine.start()
+        engine.docker("pull", "alpine")  # Some tests rely on an earlier file to have pulled it.
         left_out = [f"--deselect=tests/integration/{test}"
                     for test, kind in exceptions.items() if kind in NOT_RUN]
         subprocess.run(
             [sys.executable, "-m", "pytest", "-q", "-c", "/dev/null", "--rootdir=.", "--tb=short",
              "-p", "no:cacheprovider", "--timeout=90", f"--junitxml={report}", *left_out,
              f"tests/integration/{selection}"], cwd=work / "source", check=False,
-            env={**engine.env, "HOME": str(directory), "DOCKER_CONFIG": str(directory / ".docker"),
+            env={**engine.env, "HOME": str(home), "DOCKER_CONFIG": str(home / ".docker"),
                  "PYTHONPATH": f"{PYTHON_PACKAGES}:{work / 'packages'}"})
     results = {}
     module = "tests.integration." + name.removesuffix(".py").replace("/", ".")

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <map>
@@ -9,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "base/image_reference.h"
 #include "base/read_file.h"
@@ -18,6 +20,7 @@
 #include "runtime/image/image_store.h"
 #include "runtime/image/manifest.h"
 #include "runtime/image/staging.h"
+#include "runtime/image/tree_packer.h"
 
 namespace skiff::runtime {
 namespace {
@@ -139,6 +142,42 @@ absl::StatusOr<std::vector<Image>> LoadImages(ImageStore* store, const LoadReque
   return store->Commit(*staging, images);
 }
 
+bool PacksTo(const std::string& layer_dir, const std::string& diff_id) {
+  TreePacker packer(layer_dir);
+  Sha256 digest;
+  while (true) {
+    const absl::StatusOr<std::string> piece = packer.Next();
+    if (!piece.ok()) return false;
+    if (piece->empty()) return digest.Finish() == diff_id;
+    digest.Update(*piece);
+  }
+}
+
+// Saving packs the layers again, which changes the ID. If `image` is exactly what saving a stored
+// image gives, this makes it that image.
+void RecognizeSavedImage(const ImageStore& store, NewImage* image) {
+  if (store.Find(DigestOf(image->config)).ok()) return;
+  for (const Image& stored : store.List()) {
+    const std::string config = store.ReadConfig(stored.id).value_or("");
+    const auto layers = ParseImageLayers(config, image->diff_ids.size());
+    if (!layers.ok()) continue;
+    std::map<std::string, std::string> repacked;
+    for (size_t i = 0; i < image->diff_ids.size(); ++i) {
+      repacked[layers->diff_ids[i]] = image->diff_ids[i];
+    }
+    const auto has_same_files = [&](const auto& ids) {
+      return PacksTo(store.LayerPath(ids.first), ids.second);
+    };
+    if (absl::StrReplaceAll(config, repacked) != image->config ||
+        !std::all_of(repacked.begin(), repacked.end(), has_same_files)) {
+      continue;
+    }
+    image->config = config;
+    image->diff_ids = layers->diff_ids;
+    return;
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<Image>> ImageStore::Load(const std::string& path,
@@ -160,6 +199,7 @@ absl::StatusOr<std::vector<Image>> ImageStore::LoadStream(int fd) {
   SKIFF_ASSIGN_OR_RETURN(std::vector<NewImage> staged, StageImages(this, *staging, {.fd = fd}));
   std::map<std::string, std::set<std::string>> names;  // By id.
   for (NewImage& image : staged) {
+    RecognizeSavedImage(*this, &image);
     image.keep_replaced = true;
     names[DigestOf(image.config)].insert(image.names.begin(), image.names.end());
   }
