@@ -66,6 +66,20 @@ class Local(ImageTest):
         self.docker("rm", container)
         self.assertEqual(self.docker("rmi", image), f"Deleted: {image}")
 
+    def test_a_container_starts_after_another_program_has_moved_its_tag(self):
+        self.engine.load(busybox_layer(), {"moved:v1": {"Cmd": ["/bin/echo", "old"]}})
+        container = self.docker("create", "moved:v1")
+        self.addCleanup(self.docker, "rm", container)
+        self.assertEqual(self.docker("start", "-a", container), "old")
+        self.engine.load(busybox_layer(), {"moved:v1": {"Cmd": ["/bin/echo", "new"]}})
+        self.assertEqual(self.docker("start", "-a", container), "old")
+
+    def test_prune_leaves_the_builds_of_other_namespaces(self):
+        name = "skiff.local/default/build:0123"
+        self.engine.load(tar(file("built")), {name: {}})
+        self.docker("image", "prune", "-f")
+        self.assertEqual(self.listed(name), [name])
+
     def test_save_and_load(self):
         self.docker("tag", IMAGE, "saved:v1")
         self.docker("tag", IMAGE, "saved:v2")

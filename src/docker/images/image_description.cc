@@ -20,6 +20,9 @@ namespace {
 constexpr int kFirstVersionWithEmptyTags = 43;
 constexpr int kFirstVersionWithoutVirtualSize = 44;
 
+// The builds of other namespaces keep their names, because workloads refer to them.
+constexpr char kUnnamedBuildPrefix[] = "skiff.local/docker/build:";
+
 bool IsInternal(absl::string_view reference, absl::string_view kind) {
   return absl::StartsWith(reference, absl::StrCat(runtime::kClusterRegistry, "/")) &&
          absl::StrContains(reference, absl::StrCat("/", kind, ":"));
@@ -67,7 +70,7 @@ Json CompleteConfig(const Json& document) {
 
 bool IsUserTag(absl::string_view reference) {
   return !IsSha256Digest(reference) && !absl::StrContains(reference, '@') &&
-         !IsHeldName(reference) && !IsInternal(reference, "build") &&
+         !IsHeldName(reference) && !absl::StartsWith(reference, kUnnamedBuildPrefix) &&
          !IsInternal(reference, "build-step");
 }
 
@@ -161,7 +164,7 @@ Json ImageDescription::Inspect(int version) const {
        {"Architecture", document.TextOf("architecture")},
        {"Os", document.TextOf("os")},
        {"Size", image.size_bytes},
-       {"GraphDriver", JsonObject({{"Name", "overlayfs"}, {"Data", nullptr}})},
+       {"GraphDriver", JsonObject({{"Name", "overlay2"}, {"Data", nullptr}})},
        {"RootFS",
         JsonObject({{"Type", "layers"}, {"Layers", fields.Object("rootfs").Strings("diff_ids")}})},
        {"Metadata", JsonObject({{"LastTagTime", FormatTimestamp(absl::InfinitePast())}})}});

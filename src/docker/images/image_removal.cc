@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "docker/images/image_description.h"
@@ -131,7 +132,10 @@ absl::Status ServeImagePrune(const Context& context, Exchange& exchange) {
   std::map<std::string, int64_t> freed = StoredLayers(*context.store());
   std::vector<Json> report;
   for (const ImageDescription& each : VisibleImages(*context.store())) {
-    const bool named = !each.tags.empty();
+    // A pod may have pulled the image by a digest, which is then its name.
+    const auto is_digest = [](const std::string& name) { return absl::StrContains(name, '@'); };
+    const std::vector<std::string>& names = each.image.references;
+    const bool named = !each.tags.empty() || std::any_of(names.begin(), names.end(), is_digest);
     if ((named && dangling.value_or(true)) || each.created >= until ||
         !filters.MatchLabels(each.labels) || IsHeld(each.image) ||
         UserOfImage(context, each.image.id)) {

@@ -73,7 +73,8 @@ class PullReport {
 // Clients tell a missing image from an outage by the status, and by Docker's words.
 absl::Status PullError(const ImageReference& image, const absl::Status& error) {
   if (absl::IsNotFound(error)) {
-    return Annotate(error, absl::StrCat("manifest for ", FamiliarName(image.Key()), " not found"));
+    return Annotate(error, absl::StrCat("manifest for ", FamiliarName(image.Key()),
+                                        " not found, the tag or repository does not exist"));
   }
   if (!absl::IsPermissionDenied(error)) return WithHttpStatus(500, error);
   return WithHttpStatus(

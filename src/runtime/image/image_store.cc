@@ -94,16 +94,24 @@ std::vector<std::filesystem::path> NodesOfStore(std::filesystem::path store_dir)
   return nodes;
 }
 
-// Returns the ids of the images whose layers may be mounted. They are read from the container
-// records of the nodes beside the store (nodes/NODE/linux/POD/CONTAINER/image and
-// volume-images), so that another process, or Skiff being down, makes no difference.
-std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
+// Returns the images of the containers that start on demand, whose pods name them by id.
+std::set<std::string> ImagesOfKeptFiles(const std::filesystem::path& store_dir) {
   std::set<std::string> ids;
   for (const auto& node : NodesOfStore(store_dir)) {
     for (const auto& pod : DirectoryEntries(node / "kept")) {  // node/volumes/kept_files.h
       const std::string image = ReadFileContents(pod / "image").value_or("");
       if (IsSha256Digest(image)) ids.insert(image);
     }
+  }
+  return ids;
+}
+
+// Returns the ids of the images whose layers may be mounted. They are read from the container
+// records of the nodes beside the store (nodes/NODE/linux/POD/CONTAINER/image and
+// volume-images), so that another process, or Skiff being down, makes no difference.
+std::set<std::string> ImagesInUse(const std::filesystem::path& store_dir) {
+  std::set<std::string> ids = ImagesOfKeptFiles(store_dir);
+  for (const auto& node : NodesOfStore(store_dir)) {
     for (const auto& pod : DirectoryEntries(node / "linux")) {
       for (const auto& container : DirectoryEntries(pod)) {
         if (!PathExists(container / "upper")) continue;
@@ -250,7 +258,11 @@ absl::StatusOr<std::vector<Image>> ImageStore::Commit(const Staging& staging,
     ImageName entry{DigestOf(image.config), false, image.pulled, image.credential_keys,
                     image.digest};
     for (const std::string& name : image.names) {
-      if (image.keep_replaced) index.Release(name, entry.id);
+      const auto old = index.names().find(name);
+      if (old != index.names().end() && old->second.id != entry.id &&
+          (image.keep_replaced || ImagesOfKeptFiles(dir_).contains(old->second.id))) {
+        index.Release(name, entry.id);
+      }
       index.Put(name, entry);
     }
     if (image.names.empty()) index.Put(entry.id, entry);
