@@ -7,6 +7,7 @@ import socket
 import stat
 import subprocess
 import sys
+import time
 import unittest
 
 import skiff
@@ -75,7 +76,7 @@ class Protocol(EngineTest):
         event = json.loads(stream.readline())
         self.assertEqual((event["Action"], event["Actor"]["Attributes"]),
                          ("untag", {"name": "watched:v1"}))
-        replayed = self.docker("events", "--since", "1h", "--until", "0s", "--filter",
+        replayed = self.docker("events", "--since", "1h", "--until", time.time(), "--filter",
                                "image=watched", "--format", "{{.Action}}")
         self.assertEqual(replayed.split(), ["tag", "untag"])
 
@@ -101,7 +102,7 @@ class Option(unittest.TestCase):
         identity = engine.start().request("GET", "/info")[1]["ID"]
         engine.restart(signal.SIGKILL)
         self.assertEqual(engine.request("GET", "/info")[1]["ID"], identity)
-        with self.assertRaisesRegex(skiff.Error, "docker_socket: another process listens"):
+        with self.assertRaisesRegex(skiff.SkiffError, "docker_socket: another process listens"):
             skiff.Cluster(runtime="linux", docker_socket=engine.socket)
         connection = UnixConnection(engine.socket)
         self.addCleanup(connection.close)
@@ -113,10 +114,10 @@ class Option(unittest.TestCase):
     def test_bad_options_are_refused(self):
         path = self.directory / "notes"
         path.write_text("keep")
-        with self.assertRaisesRegex(skiff.Error, "is not a socket"):
+        with self.assertRaisesRegex(skiff.SkiffError, "is not a socket"):
             skiff.Cluster(runtime="linux", docker_socket=path)
         self.assertEqual(path.read_text(), "keep")
-        with self.assertRaisesRegex(skiff.Error, "needs the runtime linux"):
+        with self.assertRaisesRegex(skiff.SkiffError, "needs the runtime linux"):
             skiff.Cluster(runtime="fake", docker_socket=self.directory / "socket")
 
     def test_the_pytest_fixture_sets_docker_host(self):
