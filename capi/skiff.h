@@ -589,7 +589,7 @@ SKIFF_API skiff_code skiff_log_stream_next(skiff_log_stream* stream, int64_t tim
 /* Ends the stream, frees it and sets *stream to NULL, as skiff_watch_free does. */
 SKIFF_API void skiff_log_stream_free(skiff_log_stream** stream);
 
-/* ---- patch, scale, exec and Jobs --------------------------------------------------------------
+/* ---- patch, scale, exec and Jobs ----------------------------------------------------------- */
 
 /* Applies a patch, which is JSON. `type`: "merge" (RFC 7386; also NULL), "strategic" (lists merge
  * by their keys; not for custom resources) or "json" (RFC 6902). `patched` (may be NULL) gets the
@@ -1504,7 +1504,7 @@ SKIFF_API skiff_code skiff_sandbox_pool_status(skiff_sandbox_pool* pool, char** 
 SKIFF_API skiff_code skiff_sandbox_pool_close(skiff_sandbox_pool* pool, skiff_error** error);
 
 /* Closes the pool, frees the handle and sets `*pool` to NULL; NULL is accepted. No other thread may
- * be using the handle. Blocks for the requests that delete the pods, but not until they are gone.
+ * be using the handle. Blocks for the requests that delete the pods, not until they are gone. */
 SKIFF_API void skiff_sandbox_pool_free(skiff_sandbox_pool** pool);
 
 /* ---- members and snapshots --------------------------------------------------------------------

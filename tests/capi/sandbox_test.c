@@ -68,6 +68,16 @@ static void check_life_cycle(skiff_cluster* cluster, skiff_sandbox* box) {
   expect_text(json, "\"entries\":[]");
 }
 
+static void check_serve(skiff_cluster* cluster) {
+  const char* const options =
+      "{\"name\":\"site\",\"command\":[\"busybox\",\"httpd\",\"-f\",\"-p\",\"8080\"]}";
+  char* json = NULL;
+  FAILS(SKIFF_INVALID, "port", skiff_serve(cluster, NULL, "busybox:test", 0, NULL, &json, &error));
+  OK(skiff_serve(cluster, NULL, "busybox:test", 8080, options, &json, &error));
+  expect_text(json, "\"name\":\"site\",\"namespace\":\"default\",\"host\":\"10.");
+  OK(skiff_delete(cluster, "services", NULL, "site", -1, &error));
+}
+
 static void check_commands(skiff_sandbox* box) {
   const char* const script[] = {"sh", "-c", "cat; echo $A >&2; exit 3", NULL};
   const char* const sleeper[] = {"sleep", "1000", NULL};
@@ -214,6 +224,7 @@ TEST(a_sandbox_runs_commands_and_keeps_files) {
   check_files(box);
   check_session(box);
   check_life_cycle(cluster, box);
+  check_serve(cluster);
   OK(skiff_sandbox_snapshot(box, "saved:v1", &references, &error));
   expect_text(references, "saved:v1");
   OK(skiff_sandbox_terminate(box, &error));

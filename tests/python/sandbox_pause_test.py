@@ -88,23 +88,22 @@ class Pauses(Case):
         self.assertEqual(shell.run("echo $word").stdout, b"kept\n")
 
     def test_calls_that_need_processes_say_so_and_the_others_work(self):
-        with skiff.connect(CLUSTER.kubeconfig) as connection:
-            box = self.sandbox(connection, idle_timeout=600)
-            shell = box.shell()
-            box.pause()
-            for call in (lambda: box.exec("echo > /shared/ran"), lambda: box.read_file("/x"),
-                         lambda: box.connect(80), lambda: shell.run("echo > /shared/ran")):
-                with self.assertRaisesRegex(skiff.SandboxPausedError, f"{box.name}.*resume"):
-                    call()
-            with self.assertRaisesRegex(skiff.SkiffError, "paused"):
-                connection.exec(box.name, ["echo"])
-            self.assertGreater(box.usage().memory_bytes, 0)
-            box.set_lifetime(600)
-            self.assertTrue(box.snapshot())
-            self.assertEqual(state_of(connection.find_sandbox(box.name)), "paused")
-            box.resume()
-            self.assertEqual(box.exec("ls /shared").stdout, b"")
-            box.terminate()
+        connection = self.enterContext(skiff.connect(CLUSTER.kubeconfig))
+        box = self.sandbox(connection, idle_timeout=600)
+        shell = box.shell()
+        box.pause()
+        for call in (lambda: box.exec("echo > /shared/ran"), lambda: box.read_file("/x"),
+                     lambda: box.connect(80), lambda: shell.run("echo > /shared/ran")):
+            with self.assertRaisesRegex(skiff.SandboxPausedError, f"{box.name}.*resume"):
+                call()
+        with self.assertRaisesRegex(skiff.SkiffError, "paused"):
+            connection.exec(box.name, ["echo"])
+        self.assertGreater(box.usage().memory_bytes, 0)
+        box.set_lifetime(600)
+        self.assertTrue(box.snapshot())
+        self.assertEqual(state_of(connection.find_sandbox(box.name)), "paused")
+        box.resume()
+        self.assertEqual(box.exec("ls /shared").stdout, b"")
 
     def test_the_lifetime_and_timeouts_go_on(self):
         box = self.sandbox()
