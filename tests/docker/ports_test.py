@@ -3,6 +3,7 @@
 import signal
 import socket
 import subprocess
+import sys
 import urllib.request
 
 import support
@@ -10,6 +11,12 @@ from support import eventually
 from support.docker_engine import IMAGE, EngineTest, main
 
 SERVE = "hostname > /tmp/index.html; exec httpd -f -p 80 -h /tmp"
+UDP_ECHO = """import socket
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.bind(("", 69))
+while True:
+    server.sendto(*server.recvfrom(512))
+"""
 
 
 def get(port, host="127.0.0.1"):
@@ -84,20 +91,23 @@ class Ports(EngineTest):
             self.assertIn(text, self.fails("run", "--rm", "-p", f"{address}::80", IMAGE, "true"))
 
     def test_udp(self):
-        container = self.detach("-p", "69/udp", IMAGE, "sh", "-c",
-                                "echo a 192.0.2.9 > /tmp/c; exec dnsd -p 69 -c /tmp/c")
-        query = b"\x12\x34\1\0\0\1\0\0\0\0\0\0\1a\0\0\1\0\1"
+        container = self.detach("-p", "69/udp", IMAGE, "sleep", "1000")
+        # Busybox has no UDP server.
+        pid = self.engine.inspect(container)["State"]["Pid"]
+        server = self.enterContext(subprocess.Popen(
+            ["nsenter", f"--target={pid}", "--net", sys.executable, "-c", UDP_ECHO]))
+        self.addCleanup(server.kill)
 
         def ask():
             with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
                 client.settimeout(0.2)
-                client.sendto(query, ("127.0.0.1", port))
+                client.sendto(b"ping", ("127.0.0.1", port))
                 try:
                     return client.recv(512)
                 except TimeoutError:
                     return None
         port = self.port(container, "69/udp")
-        self.assertEqual(eventually(ask)[:2], query[:2])
+        self.assertEqual(eventually(ask), b"ping")
 
     def test_ports_work_while_skiff_is_down_and_after_its_restart(self):
         container = self.serve("-p", "80", "-p", "8095:80")
