@@ -127,6 +127,8 @@ class Networks(EngineTest):
                 (("network", "rm", "bridge"), "pre-defined"),
                 ((*create, "--ip=192.0.2.9", IMAGE), "IPAMConfig"),
                 ((*create, "--mac-address=02:00:00:00:00:01", IMAGE), "MacAddress"),
+                (("create", "--network=name=bridge,driver-opt=com.docker.network.x=1", IMAGE),
+                 "com.docker.network.x"),
                 ((*create, "--dns=192.0.2.53", IMAGE), "HostConfig.Dns"),
                 (("create", "--network=container:x", IMAGE), "NetworkMode"),
                 (("create", "--network=absent", IMAGE), "network absent not found")):

@@ -112,8 +112,8 @@ class Volumes(EngineTest):
                 (("volume", "create", "-o", "type=nfs"), "DriverOpts.type"),
                 (("volume", "inspect", "absent"), "no such volume"),
                 (("create", "--tmpfs=/t:suid", IMAGE), "Tmpfs option suid"),
-                (("create", "--tmpfs=/t", "-v", "v:/t/", IMAGE), "Duplicate mount point"),
-                (("create", "-v", "v:/t:fast", IMAGE), "invalid mode"),
+                (("create", "--tmpfs=/t", "-v", "vol:/t/", IMAGE), "Duplicate mount point"),
+                (("create", "-v", "vol:/t:fast", IMAGE), "invalid mode"),
                 (("create", "-v", f"{self.directory}:/t:rshared", IMAGE), "privileged"),
                 (("create", "--volumes-from=absent", IMAGE), "VolumesFrom"),
                 (("create", f"--mount=type=bind,src={self.directory},dst=/m,"

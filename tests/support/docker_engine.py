@@ -162,7 +162,7 @@ class EngineTest(unittest.TestCase):
     def fails(self, *words, **options):
         """Runs the docker client, which must fail, and returns its error output."""
         done = self.engine.run(*words, **options)
-        self.assertNotEqual(done.returncode, 0, done.stdout)
+        self.assertNotEqual(done.returncode, 0, (words, done.stdout))
         return done.stderr
 
     def unique(self, prefix="test"):

@@ -1,6 +1,7 @@
 #include "docker/networks/endpoints.h"
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -42,6 +43,11 @@ Endpoint ReadEndpointSettings(Settings* settings) {
   if (absl::c_any_of(endpoint.links, HasSeparator)) {
     settings->Invalid("Links", "a name has a space or an equals sign");
   }
+  endpoint.driver_options = settings->Map("DriverOpts");
+  for (const auto& [key, value] : endpoint.driver_options) {
+    if (!absl::StartsWith(key, "com.docker.network.")) continue;
+    settings->Invalid("DriverOpts", "Skiff does not support " + key);
+  }
   settings->Refuse("IPAMConfig", "addresses come from the cluster's pod range");
   settings->Refuse("MacAddress", "containers are routed, and share no link");
   // A container has one interface, so there is no gateway to choose. The other members are results,
@@ -78,7 +84,7 @@ std::vector<Endpoint> EndpointsOf(const metav1::ObjectMeta& pod) {
   for (const Json& item : records.items()) {
     Settings record(item);
     endpoints.push_back({record.String("Id"), record.String("Name"), record.Strings("Aliases"),
-                         record.Strings("Links")});
+                         record.Strings("Links"), record.Map("DriverOpts")});
   }
   return endpoints;
 }
@@ -96,7 +102,8 @@ void SetEndpoints(const ContainerRecord& container, const std::vector<Endpoint>&
     records.push_back(JsonObject({{"Id", endpoint.network_id},
                                   {"Name", endpoint.network_name},
                                   {"Aliases", endpoint.aliases},
-                                  {"Links", endpoint.links}}));
+                                  {"Links", endpoint.links},
+                                  {"DriverOpts", endpoint.driver_options}}));
     if (endpoint.network_name == kHostNetwork || endpoint.network_name == kNoneNetwork) continue;
     labels[kMemberLabelPrefix + LabelId(endpoint.network_id)] = "true";
     labels[api::kPeerNames] = "true";

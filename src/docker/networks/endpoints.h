@@ -17,6 +17,7 @@ struct Endpoint {
   std::string network_name;
   std::vector<std::string> aliases;
   std::vector<std::string> links;  // Each "CONTAINER" or "CONTAINER:ALIAS".
+  StringMap driver_options = {};   // Only keys that mean nothing to Docker's bridge driver either.
 };
 
 // Reads the API's EndpointSettings. Its errors go to `settings`.

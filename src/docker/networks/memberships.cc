@@ -264,7 +264,7 @@ absl::Status Memberships::BeforeStart(const Container& container) {
 
 void Memberships::AfterExit(const Container& container) {
   for (const Endpoint& endpoint : EndpointsOf(container.object->meta())) {
-    Publish("disconnect", endpoint, container);
+    if (networks_->Find(endpoint.network_id).ok()) Publish("disconnect", endpoint, container);
   }
 }
 
@@ -287,18 +287,20 @@ Json Memberships::DescribeEndpoints(const Container& container) {
     std::vector<std::string> aliases = endpoint.aliases;
     if (IsUserDefined(endpoint)) {
       names = DnsNamesOf(container, endpoint);
-      // Up to version 1.44 of the API, the short ID is listed as an alias.
+      // Up to version 1.44 of the API, the short ID is listed as an alias after the first start.
       const std::string short_id = container.id.substr(0, 12);
-      if (!absl::c_linear_search(aliases, short_id)) aliases.push_back(short_id);
+      if (container.runs_started > 0 && !absl::c_linear_search(aliases, short_id))
+        aliases.push_back(short_id);
     }
     Json& entry = described.Member(endpoint.network_name);
-    entry = JsonObject({{"IPAMConfig", nullptr},
-                        {"Links", ListOrNull(endpoint.links)},
-                        {"Aliases", ListOrNull(aliases)},
-                        {"DriverOpts", nullptr},
-                        {"NetworkID", endpoint.network_id},
-                        {"EndpointID", EndpointIdOf(endpoint.network_id, container)},
-                        {"DNSNames", ListOrNull(names)}});
+    entry = JsonObject(
+        {{"IPAMConfig", nullptr},
+         {"Links", ListOrNull(endpoint.links)},
+         {"Aliases", ListOrNull(aliases)},
+         {"DriverOpts", endpoint.driver_options.empty() ? Json() : ToJson(endpoint.driver_options)},
+         {"NetworkID", endpoint.network_id},
+         {"EndpointID", EndpointIdOf(endpoint.network_id, container)},
+         {"DNSNames", ListOrNull(names)}});
     DescribeAddresses(&container, subnets, &entry);
   }
   return described;

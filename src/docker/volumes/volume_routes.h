@@ -27,7 +27,7 @@ class VolumeRoutes final : public Part {
   absl::Status Prune(Exchange& exchange);
 
   Json Describe(const Volume& volume) const;
-  // The bytes in its files; -1 if they are on another machine, or are not the volume's own.
+  // The bytes in its files; 0 if it has no directory here, and -1 if the size is unknown.
   int64_t SizeOf(const Volume& volume) const;
 
   const Context& context_;

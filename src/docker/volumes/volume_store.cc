@@ -1,5 +1,6 @@
 #include "docker/volumes/volume_store.h"
 
+#include <filesystem>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -7,10 +8,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/local_path.h"
 #include "api/quantity.h"
 #include "base/status.h"
 #include "docker/http/errors.h"
 #include "docker/objects/records.h"
+#include "node/volumes/storage_volumes.h"
 
 namespace skiff::docker {
 namespace {
@@ -171,6 +174,14 @@ std::string VolumeStore::MountpointOf(const Volume& volume) const {
   if (bound.empty()) return "";
   const auto stored = context_.objects->Get({"PersistentVolume", "", bound});
   if (!stored.ok()) return "";
+  const auto local = api::LocalPathOf((*stored)->As<corev1::PersistentVolume>());
+  if (local && local->node.empty()) return local->shared_directory + "/" + local->handle;
+  if (local) {
+    if (!absl::c_linear_search(context_.local_nodes, local->node)) return "";
+    const std::string data_dir = std::filesystem::path(context_.directory).parent_path();
+    return absl::StrCat(node::LocalPathDir(data_dir + "/nodes/" + local->node), "/", local->handle,
+                        local->enforces_size ? "/data" : "");
+  }
   const auto& source = (*stored)->As<corev1::PersistentVolume>().spec().persistent_volume_source();
   return source.has_local() ? source.local().path() : source.host_path().path();
 }

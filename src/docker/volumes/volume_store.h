@@ -54,7 +54,7 @@ class VolumeStore {
   // Returns the volumes that the container used.
   std::vector<Volume> RemoveUser(const std::string& user);
 
-  // The directory on its node; empty until a container has used the volume.
+  // The directory on this machine; empty until a container has used the volume, or if it has none.
   std::string MountpointOf(const Volume& volume) const;
 
  private:

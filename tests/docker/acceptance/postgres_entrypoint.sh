@@ -5,7 +5,7 @@ set -eu
 if [ "$(id -u)" = 0 ]; then
   chown postgres "$PGDATA"
   chmod 700 "$PGDATA"
-  exec su postgres -c 'exec "$@"' -- sh "$0" "$@"
+  exec su postgres -c 'exec sh "$@"' -- sh "$0" "$@"
 fi
 if [ ! -e "$PGDATA/PG_VERSION" ]; then
   echo "$POSTGRES_PASSWORD" > /tmp/password
