@@ -49,6 +49,7 @@ class Networks(EngineTest):
         self.assertEqual(self.resolve(first, "pool"),
                          sorted([self.address(first), self.address(second)]))
         self.assertEqual(self.resolve(first, "up"), [])
+        self.docker("exec", second, "nslookup", "up")
         self.docker("rename", "Web_1", "renamed")
         self.reaches(second, "renamed", first)
         self.assertEqual(self.resolve(second, "Web_1"), [])
@@ -85,12 +86,13 @@ class Networks(EngineTest):
         self.reaches(client, "my-db", server)
         self.assertEqual(self.resolve(client, "plain"), [])
         variables = self.docker("exec", client, "env").splitlines()
-        self.assertIn(f"MY_DB_PORT_80_TCP=tcp://{self.address(server)}:80", variables)
+        self.assertIn("MY_DB_PORT_80_TCP=tcp://my-db:80", variables)
         self.assertIn("MY_DB_ENV_KIND=$(x)", variables)
 
     def test_an_internal_network_reaches_only_its_members(self):
         internal = self.network("--internal")
         host = self.serve("--network", "host")
+        self.engine.kubectl("delete", "networkpolicies", "--all")  # A start restores them.
         inside, peer = self.serve("--network", internal), self.serve("--network", internal)
         gateway = self.engine.inspect("bridge", "network")["IPAM"]["Config"][0]["Gateway"]
         self.reaches(inside, peer[:12], peer)
@@ -154,4 +156,4 @@ class Networks(EngineTest):
 
 
 if __name__ == "__main__":
-    main()
+    main("kubectl")

@@ -75,6 +75,14 @@ class Ports(EngineTest):
         self.serves(second, 8080)
         self.assertEqual(self.port(self.serve("-p", "8080-8081:80")), 8081)
 
+    def test_ports_follow_disconnect_and_connect(self):
+        container = self.serve("-p", "8085:80")
+        self.serves(container, 8085)
+        self.docker("network", "disconnect", "bridge", container)
+        self.assertEqual((self.docker("port", container), get(8085)), ("", None))
+        self.docker("network", "connect", "bridge", container)
+        self.serves(container, 8085)
+
     def test_a_port_of_another_program_fails_the_start(self):
         with socket.create_server(("127.0.0.1", 0)) as server:
             port = server.getsockname()[1]

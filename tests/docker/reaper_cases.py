@@ -18,10 +18,8 @@ class ReaperTest(EngineTest):
     images = None
 
     def leftovers(self):
-        objects = subprocess.check_output(
-            ["kubectl", "--kubeconfig", self.engine.kubeconfig, "--namespace=docker", "get",
-             "pods,services,persistentvolumeclaims,persistentvolumes", "--output=json"],
-            env=self.engine.env)
+        objects = self.engine.kubectl(
+            "get", "pods,services,persistentvolumeclaims,persistentvolumes", "--output=json")
         return [*self.docker("ps", "-aq").split(), *self.docker("volume", "ls", "-q").split(),
                 *self.docker("network", "ls", "-q", "--filter=type=custom").split(),
                 *(each["metadata"]["name"] for each in json.loads(objects)["items"])]

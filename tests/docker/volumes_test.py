@@ -50,6 +50,8 @@ class Volumes(EngineTest):
     def test_an_empty_volume_gets_the_files_of_the_image(self):
         self.assertEqual(self.sh("-v", "filled:/data", "cat /data/seed; stat -c %u:%g:%a /data",
                                  image=SEEDED).split(), ["seed", "1000:2000:750"])
+        self.docker("volume", "create", "bare")
+        self.engine.kubectl("delete", "persistentvolumeclaims", "--all")  # It is created again.
         self.assertEqual(self.sh("-v", "bare:/data:nocopy", "ls /data", image=SEEDED), "")
 
     def test_anonymous_volumes_go_with_their_last_container_or_by_prune(self):
@@ -122,4 +124,4 @@ class Volumes(EngineTest):
 
 
 if __name__ == "__main__":
-    main()
+    main("kubectl")

@@ -117,6 +117,12 @@ class Engine:
                                       f"{done.stdout}{done.stderr}\n{self.process.log()[-2000:]}")
         return done.stdout.strip()
 
+    def kubectl(self, *words):
+        """Runs kubectl in the daemon's namespace, and returns its output."""
+        return subprocess.check_output(
+            ["kubectl", "--kubeconfig", self.kubeconfig, "--namespace=docker", *words],
+            env=self.env, text=True)
+
     def inspect(self, name, kind="container"):
         return json.loads(self.docker(kind, "inspect", name))[0]
 

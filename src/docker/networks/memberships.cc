@@ -194,9 +194,10 @@ absl::Status Memberships::Connect(const Network& network, const Container& conta
     SetEndpoints(container, endpoints, pod);
     return absl::OkStatus();
   };
-  SKIFF_RETURN_IF_ERROR(containers_->Update(container.id, join).status());
+  SKIFF_RETURN_IF_ERROR(networks_->Repair(network));
+  SKIFF_ASSIGN_OR_RETURN(const ContainerPtr joined, containers_->Update(container.id, join));
   if (container.running()) Publish("connect", endpoint, container);
-  return absl::OkStatus();
+  return changed_ ? changed_(*joined) : absl::OkStatus();
 }
 
 absl::Status Memberships::Disconnect(const Network& network, const Container& container) {
@@ -211,9 +212,22 @@ absl::Status Memberships::Disconnect(const Network& network, const Container& co
     SetEndpoints(container, endpoints, pod);
     return absl::OkStatus();
   };
-  SKIFF_RETURN_IF_ERROR(containers_->Update(container.id, leave).status());
+  SKIFF_ASSIGN_OR_RETURN(const ContainerPtr left, containers_->Update(container.id, leave));
   if (container.running()) Publish("disconnect", {network.id, network.name, {}, {}}, container);
-  return absl::OkStatus();
+  return changed_ ? changed_(*left) : absl::OkStatus();
+}
+
+absl::Status Memberships::RemoveUnused(const Network& network) {
+  const MutexLock lock(&mutex_);
+  for (const ContainerPtr& each : containers_->List()) {
+    if ((each->running() || each->status == ContainerStatus::kRestarting ||
+         started_.contains(each->id)) &&
+        absl::c_any_of(EndpointsOf(each->object->meta()), IsOn(network.id))) {
+      return absl::PermissionDeniedError(absl::StrCat("error while removing network: network ",
+                                                      network.name, " has active endpoints"));
+    }
+  }
+  return networks_->Remove(network);
 }
 
 std::vector<ContainerPtr> Memberships::RunningOn(const Network& network) {
@@ -243,12 +257,16 @@ void Memberships::Publish(const char* action, const Endpoint& endpoint,
 }
 
 absl::Status Memberships::BeforeStart(const Container& container) {
-  const std::vector<Endpoint> endpoints = EndpointsOf(container.object->meta());
-  std::vector<Endpoint> current = endpoints;
+  {
+    const MutexLock lock(&mutex_);
+    started_.insert(container.id);
+  }
+  std::vector<Endpoint> current = EndpointsOf(container.object->meta());
   bool replaced = false;
   // A network may have been removed, and created again, while the container was stopped.
   for (Endpoint& endpoint : current) {
     SKIFF_ASSIGN_OR_RETURN(const Network network, networks_->Find(endpoint.network_name));
+    SKIFF_RETURN_IF_ERROR(networks_->Repair(network));
     replaced |= std::exchange(endpoint.network_id, network.id) != network.id;
   }
   if (replaced) {
@@ -266,6 +284,8 @@ void Memberships::AfterExit(const Container& container) {
   for (const Endpoint& endpoint : EndpointsOf(container.object->meta())) {
     if (networks_->Find(endpoint.network_id).ok()) Publish("disconnect", endpoint, container);
   }
+  const MutexLock lock(&mutex_);
+  started_.erase(container.id);
 }
 
 void Memberships::AfterRename(const Container& container, const std::string& /*old_name*/) {

@@ -3,12 +3,17 @@
 // Threads: any of the daemon's; calls block.
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/mutex.h"
 #include "docker/containers/containers.h"
 #include "docker/core/context.h"
 #include "docker/networks/endpoints.h"
@@ -21,9 +26,16 @@ class Memberships final : public ContainerHooks {
   // The arguments outlive this.
   Memberships(const Context& context, Containers* containers, NetworkStore* networks);
 
+  // `changed` is called after each connect and disconnect. Set it before the daemon starts.
+  void OnChange(std::function<absl::Status(const Container&)> changed) {
+    changed_ = std::move(changed);
+  }
+
   absl::Status Connect(const Network& network, const Container& container, Endpoint endpoint);
   absl::Status Disconnect(const Network& network, const Container& container);
   std::vector<ContainerPtr> RunningOn(const Network& network);
+  // kPermissionDenied: a container on the network is starting, running or restarting.
+  absl::Status RemoveUnused(const Network& network);
   // Whether the container has an address on a network that is not internal.
   bool CanPublish(const Container& container);
 
@@ -48,6 +60,9 @@ class Memberships final : public ContainerHooks {
   const Context& context_;
   Containers* const containers_;
   NetworkStore* const networks_;
+  std::function<absl::Status(const Container&)> changed_;
+  Mutex mutex_;
+  std::set<std::string> started_ ABSL_GUARDED_BY(mutex_);  // From BeforeStart to AfterExit.
 };
 
 // The container's address in the family; nothing unless it runs and has one of its own.

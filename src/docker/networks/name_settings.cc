@@ -76,7 +76,7 @@ void AddLinkVariables(const std::string& owner_name, const std::string& alias,
   };
   add("_NAME", absl::StrCat("/", owner_name, "/", alias));
   Settings config(linked.config);
-  const std::string& address = linked.pod().status().pod_ip();
+  const std::string& address = alias;  // The address may be unknown yet, and may change.
   for (const std::string& exposed : config.Keys("ExposedPorts")) {
     TextPair port = absl::StrSplit(exposed, '/');
     if (port.second.empty()) port.second = "tcp";

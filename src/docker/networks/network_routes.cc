@@ -145,11 +145,7 @@ absl::Status NetworkRoutes::RemoveUnused(const Network& network) {
     return absl::PermissionDeniedError(network.name +
                                        " is a pre-defined network and cannot be removed");
   }
-  if (!memberships_.RunningOn(network).empty()) {
-    return absl::PermissionDeniedError(absl::StrCat("error while removing network: network ",
-                                                    network.name, " has active endpoints"));
-  }
-  SKIFF_RETURN_IF_ERROR(store_.Remove(network));
+  SKIFF_RETURN_IF_ERROR(memberships_.RemoveUnused(network));
   Publish("destroy", network);
   return absl::OkStatus();
 }

@@ -49,7 +49,6 @@ absl::StatusOr<Network> NetworkStore::Find(const std::string& name_or_id) {
 
 absl::Status NetworkStore::Isolate() {
   const MutexLock lock(&mutex_);
-  if (isolated_) return absl::OkStatus();
   // One transaction, because the base policy alone would cut off the containers on "bridge".
   std::vector<client::Write> writes;
   const auto add = [&](std::unique_ptr<networkingv1::NetworkPolicy> policy) {
@@ -61,7 +60,21 @@ absl::Status NetworkStore::Isolate() {
   add(PolicyOf(PredefinedNetworks().front(), context_.name_space));
   add(BasePolicy(context_.name_space));
   if (!writes.empty()) SKIFF_RETURN_IF_ERROR(CommitRecords(context_, std::move(writes)).status());
-  isolated_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status NetworkStore::Repair(const Network& network) {
+  if (network.predefined()) return absl::OkStatus();
+  SKIFF_RETURN_IF_ERROR(Isolate());
+  const MutexLock lock(&mutex_);
+  const auto found = by_name_.find(network.name);
+  if (found == by_name_.end()) return absl::NotFoundError("network " + network.name + " not found");
+  api::ObjectPtr& policy = found->second.policy;
+  const absl::Status stored =
+      context_.objects->Get({"NetworkPolicy", context_.name_space, policy->meta().name()}).status();
+  if (!absl::IsNotFound(stored)) return stored;
+  SKIFF_ASSIGN_OR_RETURN(policy,
+                         CreateRecord(context_, PolicyOf(found->second, context_.name_space)));
   return absl::OkStatus();
 }
 
@@ -86,7 +99,7 @@ absl::Status NetworkStore::Remove(const Network& network) {
   if (found == by_name_.end() || found->second.id != network.id) {
     return absl::NotFoundError("network " + network.name + " not found");
   }
-  SKIFF_RETURN_IF_ERROR(DeleteRecord(context_, *network.policy));
+  SKIFF_RETURN_IF_ERROR(DeleteRecord(context_, *found->second.policy));
   by_name_.erase(found);
   return absl::OkStatus();
 }

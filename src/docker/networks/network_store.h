@@ -31,6 +31,8 @@ class NetworkStore {
   absl::Status Remove(const Network& network);
   // Creates the base policy and that of "bridge", unless they exist.
   absl::Status Isolate();
+  // Creates the policies that a user-defined network needs again, if somebody has deleted them.
+  absl::Status Repair(const Network& network);
 
   // The pod subnets of the local node, one for each family. Empty if it has none.
   std::vector<IpPrefix> LocalSubnets() const;
@@ -41,7 +43,6 @@ class NetworkStore {
   const Context& context_;
   Mutex mutex_;
   std::map<std::string, Network> by_name_ ABSL_GUARDED_BY(mutex_);  // Empty until Load.
-  bool isolated_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace skiff::docker

@@ -36,6 +36,8 @@ PortPublisher::PortPublisher(const Context& context, Containers* containers,
       networks_(networks),
       relays_(context, containers) {
   containers_->AddHooks(this);
+  networks_->memberships()->OnChange(
+      [this](const Container& container) { return FollowNetworks(container); });
 }
 
 absl::StatusOr<PortPublisher::Method> PortPublisher::ChooseMethod() const {
@@ -66,6 +68,10 @@ absl::Status PortPublisher::Restore(const Container& container,
 }
 
 void PortPublisher::Adopt(const Container& container) {
+  if (container.running() && container.object->meta().annotations().contains(kPortsAnnotation)) {
+    const MutexLock lock(&mutex_);
+    started_.insert(container.id);
+  }
   const std::vector<PortBinding> bindings =
       BindingsFromJson(JsonAnnotation(container.object->meta(), kPortsAnnotation));
   if (bindings.empty()) return;
@@ -78,11 +84,31 @@ void PortPublisher::Adopt(const Container& container) {
 absl::Status PortPublisher::BeforeStart(const Container& container) {
   SKIFF_ASSIGN_OR_RETURN(PortRequest request, ParsePortRequest(container));
   if (request.bindings.empty()) return absl::OkStatus();
+  const MutexLock lock(&mutex_);
+  started_.insert(container.id);
+  return Publish(container, std::move(request.bindings));
+}
+
+absl::Status PortPublisher::FollowNetworks(const Container& container) {
+  const MutexLock lock(&mutex_);
+  if (!started_.contains(container.id) ||
+      networks_->memberships()->CanPublish(container) != host_ports_.Of(container.id).empty()) {
+    return absl::OkStatus();
+  }
+  Withdraw(container);
+  SKIFF_ASSIGN_OR_RETURN(PortRequest request, ParsePortRequest(container));
+  const absl::Status published = Publish(container, std::move(request.bindings));
+  if (!published.ok()) Withdraw(container);
+  AfterStart(container);
+  return published;
+}
+
+absl::Status PortPublisher::Publish(const Container& container, std::vector<PortBinding> wanted) {
   // As in Docker, the networks host and none and internal ones publish nothing.
-  if (!networks_->memberships()->CanPublish(container)) request.bindings.clear();
+  if (!networks_->memberships()->CanPublish(container)) wanted.clear();
   SKIFF_ASSIGN_OR_RETURN(const Method method, ChooseMethod());
   SKIFF_ASSIGN_OR_RETURN(const std::vector<PortBinding> bindings,
-                         host_ports_.Allocate(container.id, std::move(request.bindings)));
+                         host_ports_.Allocate(container.id, std::move(wanted)));
   const auto record = [&bindings](metav1::ObjectMeta* pod) {
     (*pod->mutable_annotations())[kPortsAnnotation] = BindingsToJson(bindings).ToString();
     return absl::OkStatus();
@@ -105,6 +131,12 @@ void PortPublisher::AfterStart(const Container& container) {
 }
 
 void PortPublisher::AfterExit(const Container& container) {
+  const MutexLock lock(&mutex_);
+  started_.erase(container.id);
+  Withdraw(container);
+}
+
+void PortPublisher::Withdraw(const Container& container) {
   const std::vector<PortBinding> bindings = host_ports_.Of(container.id);
   if (bindings.empty()) return;
   relays_.Close(container.id);

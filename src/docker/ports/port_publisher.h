@@ -4,10 +4,13 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "base/mutex.h"
 #include "docker/containers/containers.h"
 #include "docker/core/context.h"
 #include "docker/networks/network_routes.h"
@@ -37,12 +40,20 @@ class PortPublisher final : public Part, public ContainerHooks {
 
   absl::StatusOr<Method> ChooseMethod() const;
   absl::Status Restore(const Container& container, const std::vector<PortBinding>& bindings);
+  absl::Status Publish(const Container& container, std::vector<PortBinding> wanted)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Withdraw(const Container& container) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Publishes or withdraws the ports of a started container whose networks have changed.
+  absl::Status FollowNetworks(const Container& container);
 
   const Context& context_;
   Containers* const containers_;
   NetworkRoutes* const networks_;
   HostPorts host_ports_;
   PortRelays relays_;
+  Mutex mutex_;
+  // The containers that ask for ports, from BeforeStart to AfterExit.
+  std::set<std::string> started_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skiff::docker

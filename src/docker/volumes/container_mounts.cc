@@ -154,8 +154,11 @@ absl::Status ContainerMounts::AddVolume(const Container& container, MountRequest
     bind.creates_source = false;
     return AddBind(bind, pod);
   }
-  // A container may combine any named volumes, so they must all be on one node.
-  if (!volume.anonymous()) PinToLocalNode(context_, pod);
+  // A container may combine any named volumes, so they must all be on one node. Compose passes
+  // anonymous volumes on to a service's next container, which may have other mounts.
+  if (!volume.anonymous() || container.labels.contains("com.docker.compose.project")) {
+    PinToLocalNode(context_, pod);
+  }
   const std::string name = PodVolumeOfClaim(volume.claim->meta().name(), pod);
   if (!mount->no_copy) AppendToAnnotation(api::kSeedVolumesAnnotation, ",", name, pod);
   MountPodVolume(name, *mount, pod);

@@ -65,6 +65,14 @@ api::MessagePtr ClaimOf(const Context& context, const Volume& volume) {
   return claim;
 }
 
+// Whether somebody has deleted the claim through the Kubernetes API.
+bool IsDeleted(const Context& context, const api::Object& claim) {
+  const auto stored =
+      context.objects->Get({"PersistentVolumeClaim", context.name_space, claim.meta().name()});
+  return stored.ok() ? (*stored)->meta().has_deletion_timestamp()
+                     : absl::IsNotFound(stored.status());
+}
+
 }  // namespace
 
 std::string Volume::bound_directory() const {
@@ -105,6 +113,9 @@ absl::StatusOr<Volume> VolumeStore::Ensure(const std::string& name, StringMap la
   const MutexLock lock(&mutex_);
   SKIFF_RETURN_IF_ERROR(Load());
   auto found = by_name_.find(name);
+  if (found != by_name_.end() && IsDeleted(context_, *found->second.claim)) {
+    by_name_.erase(std::exchange(found, by_name_.end()));
+  }
   if (found == by_name_.end()) {
     if (name.empty()) labels[kAnonymousVolumeLabel] = "";
     Volume volume{name.empty() ? NewId() : name,

@@ -209,8 +209,8 @@ std::string ResolvConf(const corev1::Pod& pod, const PodPlaces& places,
     std::vector<std::string> searches = {absl::StrCat(pod.metadata().namespace_(), ".svc.", domain),
                                          absl::StrCat("svc.", domain), domain};
     if (pod.metadata().labels().contains(api::kPeerNames)) {
-      searches.insert(searches.begin(),
-                      absl::StrCat(pod.metadata().uid(), ".", api::kPeerSubdomain, ".", domain));
+      // Busybox's nslookup fails unless a name exists in every search domain.
+      searches = {absl::StrCat(pod.metadata().uid(), ".", api::kPeerSubdomain, ".", domain)};
     }
     for (const std::string& search : dns.searches) {
       if (search != ".") AddOnce(&searches, search);  // systemd-resolved writes "search .".
