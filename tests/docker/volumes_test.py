@@ -109,6 +109,7 @@ class Volumes(EngineTest):
             self.assertNotIn("noexec", options["/x"])
 
     def test_what_cannot_be_honoured_is_refused_by_name(self):
+        bind = f"type=bind,src={self.directory},dst=/m"
         for words, text in (
                 (("volume", "create", "--driver=flocker"), "Driver"),
                 (("volume", "create", "-o", "type=nfs"), "DriverOpts.type"),
@@ -118,8 +119,7 @@ class Volumes(EngineTest):
                 (("create", "-v", "vol:/t:fast", IMAGE), "invalid mode"),
                 (("create", "-v", f"{self.directory}:/t:rshared", IMAGE), "privileged"),
                 (("create", "--volumes-from=absent", IMAGE), "VolumesFrom"),
-                (("create", f"--mount=type=bind,src={self.directory},dst=/m,"
-                  "bind-recursive=disabled", IMAGE), "NonRecursive")):
+                (("create", f"--mount={bind},bind-recursive=disabled", IMAGE), "NonRecursive")):
             self.assertIn(text, self.fails(*words))
 
 
