@@ -10,6 +10,7 @@
 #include "api/egress.h"
 #include "api/fresh_tmpfs.h"
 #include "api/local_path.h"
+#include "api/on_demand.h"
 #include "api/peer_names.h"
 #include "api/pod_isolation.h"
 #include "api/storage.h"
@@ -130,6 +131,8 @@ constexpr NodeFeature kNodeFeatures[] = {
      HasTrueAnnotation<kExistingHostPathsAnnotation>},
     {"SkiffPeerNames", api::kPeerNames, HasAnyAnnotation<api::kPeerNames>},
     {"SkiffFreshTmpfs", api::kFreshTmpfsAnnotation, HasAnyAnnotation<api::kFreshTmpfsAnnotation>},
+    {"SkiffOnDemand", "skiff.dev/runs, skiff.dev/ulimits and skiff.dev/log-limits",
+     HasAnyAnnotation<api::kRunsAnnotation, api::kUlimitsAnnotation, api::kLogLimitsAnnotation>},
     {"SkiffIdleTimeout", "the idle timeout of a sandbox", HasAnyAnnotation<kIdleTimeoutAnnotation>},
     {kBlobsFeature, "large inputs, uploads and other Jobs' outputs",
      [](const PodWithClaims& subject) { return HasDataInputs(subject.pod.metadata()); }},

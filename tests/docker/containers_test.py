@@ -173,7 +173,8 @@ class LifeCycleTest(ContainerTest):
             self.assertEqual(self.output(container), expected, config)
 
     def test_settings_reach_the_process(self):
-        script = ("id -u; id -G; hostname; pwd; echo $A; ulimit -n; test $$ != 1 && echo init; "
+        script = ("id -u; id -G; hostname; pwd; echo $A$KUBERNETES_PORT; ulimit -n; "
+                  "test $$ != 1 && echo init; "
                   "cat /proc/sys/net/ipv4/ip_default_ttl; grep NoNewPrivs /proc/self/status; "
                   "grep -c '^overlay / overlay ro,' /proc/mounts")
         container = self.start(
@@ -286,6 +287,40 @@ class LifeCycleTest(ContainerTest):
                         "delete", "pod", "-n", "docker", f"seen-{container[:12]}"], check=True)
         eventually(lambda: self.engine.request("GET", "/containers/seen/json")[0] == 404)
         eventually(lambda: not self.kept())
+
+
+class SlowReaderTest(ContainerTest):
+    def test_a_start_waits_for_an_export_without_blocking_other_requests(self):
+        container = self.start_idle()
+        export = docker_engine.UnixConnection(self.engine.socket)
+        self.addCleanup(export.close)
+        self.docker("exec", container, "dd", "if=/dev/zero", "of=/large", "bs=1M", "count=32")
+        export.request("GET", f"/containers/{container}/export")
+        archive = export.getresponse()
+        self.post(container, "stop")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            start = pool.submit(self.post, container, "start")
+            try:
+                for name in ("one", "two", "three"):
+                    self.docker("rename", container, name)
+                self.assertEqual(self.state(container)["Status"], "exited")
+            finally:
+                size = len(archive.read())
+            start.result()
+        self.assertGreater(size, 32 << 20)
+        self.assertEqual(self.state(container)["Status"], "running")
+
+
+class PressureTest(ContainerTest):
+    def test_node_pressure_kills_a_container_that_can_then_start_again(self):
+        container = self.start_idle()
+        self.engine.options = ("--eviction-hard", "memory.available<1Pi")
+        self.engine.restart()
+        self.wait(container)
+        self.engine.options = ()
+        self.engine.restart()
+        self.post(container, "start")
+        eventually(lambda: self.output(container), ["ready", "ready"])
 
 
 class ManyNodesTest(ContainerTest):

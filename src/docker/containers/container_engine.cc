@@ -26,14 +26,11 @@ namespace {
 
 class CountedLease final : public FilesLease {
  public:
-  // With a null `entry`, it counts nothing.
   CountedLease(ContainerTable* table, EntryPtr entry, std::string name)
       : table_(table), entry_(std::move(entry)), name_(std::move(name)) {
-    if (entry_ != nullptr) table_->AddLeases(entry_, 1);
+    table_->AddLeases(entry_, 1);
   }
-  ~CountedLease() override {
-    if (entry_ != nullptr) table_->AddLeases(entry_, -1);
-  }
+  ~CountedLease() override { table_->AddLeases(entry_, -1); }
   const std::string& container_name() const override { return name_; }
 
  private:
@@ -186,7 +183,7 @@ absl::StatusOr<std::unique_ptr<FilesLease>> ContainerEngine::OpenFiles(const std
   if (!table_.Snapshot(entry)->running()) {
     SKIFF_ASSIGN_OR_RETURN(name, StartFilesContainer(entry));
   }
-  return std::make_unique<CountedLease>(&table_, name == kMainContainer ? nullptr : entry, name);
+  return std::make_unique<CountedLease>(&table_, entry, name);
 }
 
 absl::StatusOr<ContainerPtr> ContainerEngine::CreatePod(const EntryPtr& entry,

@@ -200,7 +200,8 @@ absl::Status ContainerRoutes::StartContainer(Exchange& exchange, const EntryPtr&
   if (!exchange.Query("checkpoint").empty()) return Unsupported("checkpoint");
   SKIFF_ASSIGN_OR_RETURN(const Json body, exchange.ReadJson());
   SKIFF_RETURN_IF_ERROR(Settings(body).Finish());
-  SKIFF_ASSIGN_OR_RETURN(const bool started, life_cycle_.StartContainer(entry));
+  SKIFF_ASSIGN_OR_RETURN(const bool started,
+                         life_cycle_.StartContainer(entry, [&] { return exchange.closed(); }));
   return exchange.Send(started ? 204 : 304);
 }
 

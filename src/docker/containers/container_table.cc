@@ -306,9 +306,10 @@ void ContainerTable::AddLeases(const EntryPtr& entry, int count) {
   changed_.NotifyAll();
 }
 
-absl::Status ContainerTable::AwaitNoLeases(const EntryPtr& entry, absl::Duration timeout) {
-  MutexLock lock(&mutex_);
-  const absl::Status waited = Wait([&] { return entry->leases_ == 0; }, timeout);
+absl::Status ContainerTable::AwaitNoLeases(const EntryPtr& entry, absl::Duration timeout,
+                                           const std::function<bool()>& cancelled) {
+  const auto is_unused = [&](const Container&) { return entry->leases_ == 0; };
+  const absl::Status waited = Await(entry, is_unused, timeout, cancelled).status();
   if (!absl::IsDeadlineExceeded(waited)) return waited;
   return absl::FailedPreconditionError("another request is still copying the container's files");
 }

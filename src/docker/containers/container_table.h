@@ -99,7 +99,8 @@ class ContainerTable {
 
   // Counts the users of a container's files.
   void AddLeases(const EntryPtr& entry, int count);
-  absl::Status AwaitNoLeases(const EntryPtr& entry, absl::Duration timeout);
+  absl::Status AwaitNoLeases(const EntryPtr& entry, absl::Duration timeout,
+                             const std::function<bool()>& cancelled = {});
 
  private:
   void OnPod(const api::ObjectPtr& before, const api::ObjectPtr& now);

@@ -65,7 +65,7 @@ class FilesLease {
  public:
   virtual ~FilesLease() = default;
   // A running container of the pod that has the container's root and volumes. If it is
-  // kMainContainer, the lease holds nothing, and that may exit at any time.
+  // kMainContainer, that may still exit at any time.
   virtual const std::string& container_name() const = 0;
 };
 

@@ -21,7 +21,8 @@ constexpr int kMostThreads = 64;
 constexpr int kStartErrorCode = 128;
 // How long a node may take to act on a request.
 constexpr absl::Duration kNodeTimeout = absl::Minutes(1);
-constexpr absl::Duration kLeaseTimeout = absl::Minutes(10);
+// How long the holder of a container's lock waits for copies of its files to finish.
+constexpr absl::Duration kLeaseTimeout = absl::Seconds(10);
 
 absl::Status NodeTimeout(const Container& container, absl::string_view action) {
   return absl::DeadlineExceededError(absl::StrCat("cannot ", action, " container ", container.name,
@@ -66,7 +67,11 @@ void LifeCycle::Adopt() {
       // Unlike "unless-stopped", this policy starts a stopped container with the daemon.
       if (container->status == ContainerStatus::kExited &&
           RestartPolicyOf(*container) == "always") {
-        RunAfter(absl::ZeroDuration(), [this, entry] { StartContainer(entry).IgnoreError(); });
+        RunAfter(absl::ZeroDuration(), [this, entry, name = container->name] {
+          const absl::Status started = StartContainer(entry).status();
+          if (!started.ok())
+            context_.log.Warning("cannot start container %s: %s", name, started.message());
+        });
       } else {
         OnChange(entry);
       }
@@ -203,13 +208,15 @@ absl::Status LifeCycle::Run(const EntryPtr& entry, int restart_count) {
   };
   absl::Status result = BeginRun(entry, run);
   if (result.ok()) result = request_runs(run).status();
+  // A restart by policy stays requested while its node is away; ReportChanges announces it.
+  const bool stays_requested = result.ok() && restart_count > 0;
   if (result.ok()) result = AwaitRun(entry, run);
   if (result.ok()) {
     AnnounceRun(entry);
     return result;
   }
   if (context_.stopping->cancelled()) return result;
-  if (table_->Snapshot(entry)->runs_started < run) {
+  if (!stays_requested && table_->Snapshot(entry)->runs_started < run) {
     request_runs(run - 1).IgnoreError();
     table_->EditSnapshot(entry, [&](Container* container) {
       container->error = std::string(result.message());
@@ -226,6 +233,7 @@ void LifeCycle::ScheduleRestart(const EntryPtr& entry, const Container& containe
   entry->restart_delay =
       NextRestartDelay(entry->restart_delay, container.finished_at - container.started_at);
   const auto restart = [this, entry, run] {
+    if (!table_->AwaitNoLeases(entry, absl::InfiniteDuration()).ok()) return;
     const Lock lock(table_, entry);
     const ContainerPtr now = table_->Snapshot(entry);
     if (now->status != ContainerStatus::kRestarting || now->runs_started >= run) return;
@@ -237,7 +245,11 @@ void LifeCycle::ScheduleRestart(const EntryPtr& entry, const Container& containe
   RunOnLoop(context_.loop, [&] { RunAfter(entry->restart_delay, restart); });
 }
 
-absl::StatusOr<bool> LifeCycle::StartContainer(const EntryPtr& entry) {
+absl::StatusOr<bool> LifeCycle::StartContainer(const EntryPtr& entry,
+                                               const std::function<bool()>& cancelled) {
+  if (!IsActive(*table_->Snapshot(entry))) {
+    SKIFF_RETURN_IF_ERROR(table_->AwaitNoLeases(entry, absl::InfiniteDuration(), cancelled));
+  }
   const Lock lock(table_, entry);
   ReportChanges(entry);
   const ContainerPtr container = table_->Snapshot(entry);
@@ -270,6 +282,7 @@ absl::StatusOr<int> LifeCycle::Signal(const EntryPtr& entry, int signal, bool st
     annotations[api::kSignalAnnotation] = api::FormatSignalRequest(request);
     if (stops) {
       annotations[kStoppedRunAnnotation] = absl::StrCat(request.run);
+      annotations[api::kRunsAnnotation] = absl::StrCat(request.run);
       annotations.erase(kPausedAnnotation);
     }
     return absl::OkStatus();
@@ -359,9 +372,7 @@ absl::Status LifeCycle::Remove(const EntryPtr& entry, bool force, bool remove_vo
 }
 
 absl::Status LifeCycle::RemoveStopped(const EntryPtr& entry, bool force, bool remove_volumes) {
-  constexpr absl::Duration kForcedLeaseTimeout = absl::Seconds(10);
-  const absl::Status unused =
-      table_->AwaitNoLeases(entry, force ? kForcedLeaseTimeout : kLeaseTimeout);
+  const absl::Status unused = table_->AwaitNoLeases(entry, kLeaseTimeout);
   if (!force) SKIFF_RETURN_IF_ERROR(unused);
   const ContainerPtr container = table_->Snapshot(entry);
   for (ContainerHooks* hooks : hooks_) hooks->BeforeRemove(*container);

@@ -35,8 +35,10 @@ class LifeCycle {
   // Call after ContainerTable::Interrupt.
   void Stop();
 
-  // These two return whether the container was not in that state already.
-  absl::StatusOr<bool> StartContainer(const EntryPtr& entry);
+  // These two return whether the container was not in that state already. `cancelled` ends a
+  // wait for other requests that are using the container's files.
+  absl::StatusOr<bool> StartContainer(const EntryPtr& entry,
+                                      const std::function<bool()>& cancelled = {});
   // Sends the signal, and SIGKILL after the timeout. The defaults are the container's.
   absl::StatusOr<bool> StopContainer(const EntryPtr& entry, std::optional<int> signal,
                                      std::optional<absl::Duration> timeout);

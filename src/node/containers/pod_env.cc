@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "api/on_demand.h"
 #include "base/status.h"
 #include "node/containers/env_file.h"
 #include "node/pods/pod_addresses.h"
@@ -144,7 +145,12 @@ Variables WithoutRepeatedNames(Variables all) {
 
 absl::StatusOr<Variables> EnvironmentOf(const corev1::Pod& pod, const corev1::Container& container,
                                         const PodPlaces& places, const References& references) {
-  Variables env = places.service_env;
+  // With KUBERNETES_SERVICE_HOST, programs in a Docker container would look for a token.
+  const corev1::PodSpec& spec = pod.spec();
+  const bool hides_cluster = api::IsOnDemand(pod) && !spec.enable_service_links() &&
+                             spec.has_automount_service_account_token() &&
+                             !spec.automount_service_account_token();
+  Variables env = hides_cluster ? Variables() : places.service_env;
   for (const corev1::EnvFromSource& source : container.env_from()) {
     SKIFF_RETURN_IF_ERROR(AddFrom(source, references, &env));
   }

@@ -5,9 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/conditions.h"
+#include "api/on_demand.h"
 #include "client/node_stats.h"
 #include "node/config/pod_rules.h"
 #include "node/eviction/eviction.h"
+#include "node/pods/on_demand.h"
 #include "node/stats/host_usage.h"
 #include "node/stats/stats_sampler.h"
 
@@ -135,6 +137,9 @@ void Evictor::EvictForPressure(const std::string& uid, const Shortage& shortage)
   if (const api::ObjectPtr node = node_.NodeObject()) {
     node_.events.Record(*node, "Warning", "EvictionThresholdMet",
                         absl::StrCat("Attempting to reclaim ", shortage.Resource()));
+  }
+  if (api::IsOnDemand(pod->object->As<corev1::Pod>())) {
+    return KillForPressure(node_, uid, *pod, shortage.EvictionMessage());
   }
   pod->memory.eviction = shortage.EvictionMessage();
   pod->memory.evicted_for_pressure = true;

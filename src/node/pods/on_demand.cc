@@ -86,6 +86,23 @@ void ReportProcess(const corev1::Pod& pod, const StatusInputs& inputs, corev1::P
                     api::FormatProcessReport(report), inputs.now, status->mutable_conditions());
 }
 
+void KillForPressure(const NodeContext& node, const std::string& uid, PodRecord& pod,
+                     const std::string& message) {
+  if (pod.busy) return;
+  node.RecordEvent(pod, "Warning", "Evicted", message);
+  node.workers.RunAction(
+      uid,
+      [runtime = pod.runtime, uid, containers = pod.state->containers] {
+        absl::Status result;
+        for (const runtime::ContainerState& container : containers) {
+          if (container.phase != runtime::ContainerPhase::kRunning) continue;
+          result.Update(runtime->KillContainer(uid, container.name));
+        }
+        return result;
+      },
+      [](const absl::Status&) {});  // The next check of the pressure tries again.
+}
+
 bool SendRequestedSignal(const NodeContext& node, const std::string& uid, PodRecord& pod) {
   const auto& typed = pod.object->As<corev1::Pod>();
   if (!api::IsOnDemand(typed)) return false;

@@ -1,7 +1,7 @@
 // The kubelet's part of pods on demand (api/on_demand.h): when their containers start, the signals
 // that are requested, and the condition that reports both.
 //
-// Threads: SendRequestedSignal runs on the node's event loop; the rest is pure.
+// Threads: functions with a NodeContext run on the node's event loop; the rest is pure.
 #pragma once
 
 #include <optional>
@@ -28,6 +28,11 @@ void EndFailedRun(StartFailure* failure);
 
 // Sets api::kProcessCondition, if the pod is on demand.
 void ReportProcess(const corev1::Pod& pod, const StatusInputs& inputs, corev1::PodStatus* status);
+
+// Takes the place of an eviction, which would make the kept files unreachable without freeing them:
+// kills the containers, and leaves the pod. Does nothing while the pod is busy.
+void KillForPressure(const NodeContext& node, const std::string& uid, PodRecord& pod,
+                     const std::string& message);
 
 // Returns whether it has begun an action that sends a signal.
 bool SendRequestedSignal(const NodeContext& node, const std::string& uid, PodRecord& pod);
