@@ -95,7 +95,8 @@ class Projects(unittest.TestCase):
         self.assertIn("app | one\napp | from the image\napp | from the image\n",
                       self.compose(project, "up", **builder))
         self.assertIn("app | two\n", self.compose(project, "up", "--build", WORD="two", **builder))
-        (project / "compose.override.yaml").write_text("""
+        override = project / "override.yaml"
+        override.write_text("""
 secrets: {word: {environment: SECRET}}
 services:
   app:
@@ -107,7 +108,13 @@ services:
         CMD ["sh", "-c", "cat /given"]
 """)
         self.assertIn("app | three\n",
-                      self.compose(project, "up", "--build", SECRET="three", **builder))
+                      self.compose(project, "-f", override, "up", "--build", SECRET="three",
+                                   **builder))
+        override.write_text("services: {app: {image: 127.0.0.1:9/absent, build: ./absent}}")
+        for words, pulls in (["up", "-d"], True), (["up", "-d", "--build"], False):
+            printed = self.compose(project, "-f", override, *words, fails=True, **builder)
+            self.assertIn("the build context", printed)
+            self.assertEqual("it is pulled instead" in printed, pulls)
         self.compose(project, "down")
 
     def test_tiers(self):

@@ -5,6 +5,8 @@ import json
 import subprocess
 import tarfile
 
+from images import image_case
+from images.registries import MockRegistry, reply
 from support import SKIFF, eventually, temporary_directory
 from support.docker_engine import COMPOSE, DOCKER, IMAGE, EngineTest, main
 from support.image import add_entry
@@ -135,6 +137,24 @@ class Build(EngineTest):
         self.assertNotIn("Using cache", self.docker("build", self.context))
         self.docker("builder", "prune", "-f")
         eventually(lambda: self.objects("pvc"), [])
+
+    def test_the_clients_login_pulls_the_base(self):
+        registry = MockRegistry(
+            self.addCleanup,
+            image_case.Image(image_case.busybox()),
+            lambda request: (
+                None
+                if request.headers["Authorization"] == "Basic YTpi"
+                else reply(401, headers={"WWW-Authenticate": "Basic"})
+            ),
+        )
+        (self.context / "Dockerfile").write_text(f"FROM {registry.name}\n")
+        self.assertIn("401 Unauthorized", self.fails("build", self.context))
+        config = temporary_directory(self.addCleanup)
+        (config / "config.json").write_text(
+            json.dumps({"auths": {registry.host: {"auth": "YTpi"}}})
+        )
+        self.docker("--config", config, "build", self.context)
 
     def test_compose(self):
         self.write("ARG WORD\nLABEL word=$WORD")

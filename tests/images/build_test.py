@@ -273,6 +273,14 @@ class Embedded(Shared, unittest.TestCase):
         CLUSTER.build_image(Image.from_registry(registry.name, pull_secrets="login").env(A="b"))
         with self.assertRaisesRegex(skiff.ForbiddenError, "401 Unauthorized"):
             CLUSTER.build_image(Image.from_registry(registry.name).env(A="b"))
+        (self.dir / "Dockerfile").write_text(f"FROM {registry.name}\n")
+        for pull in False, True:
+            lines = []
+            CLUSTER.build_image(Image.from_dockerfile(self.dir, pull_secrets="login", pull=pull),
+                                progress=lines.append)
+            self.assertEqual(f"pulling {registry.name}" in lines, pull)
+        with self.assertRaisesRegex(skiff.ForbiddenError, "Dockerfile:1: .*401 Unauthorized"):
+            CLUSTER.build_image(Image.from_dockerfile(self.dir))
 
     def test_what_cannot_be_saved(self):
         image = CLUSTER.build_image(self.base)

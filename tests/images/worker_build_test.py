@@ -35,6 +35,16 @@ class Workers(unittest.TestCase):
             self.assertEqual(self.output(node, node, built, "md5sum -c /sum; test ! -e /gone"),
                              "/large: OK\n")
 
+        context = self.lan.directory / "context"
+        context.mkdir()
+        (context / "bound").write_text("bound ")
+        (context / "Dockerfile").write_text(
+            f"FROM {built}\nRUN --mount=target=/in --mount=type=secret,id=s "
+            "--mount=type=cache,target=/cache cat /in/bound /run/secrets/s > /mounted\n")
+        mounted = self.cluster.build_image(
+            skiff.Image.from_dockerfile(context, secrets={"s": "secret"}), timeout=image_case.SOON)
+        self.assertEqual(self.output("mounted", "w2", mounted, "cat /mounted"), "bound secret")
+
         # Only w1 can reach this registry, so the server gets the base's layers from w1.
         with self.workers[0].enter():
             registry = MockRegistry(self.addCleanup, image_case.Image(

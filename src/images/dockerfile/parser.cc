@@ -223,7 +223,13 @@ class DockerfileReader {
 
   absl::Status ReadDocuments(Instruction* instruction) {
     for (HereDocument& document : instruction->documents) {
+      size_t near_miss = 0;
       while (true) {
+        if (next_ == lines_.size() && near_miss != 0) {
+          return absl::InvalidArgumentError(
+              absl::StrCat("the here-document has no end: remove the spaces around ", document.name,
+                           " in line ", near_miss));
+        }
         if (next_ == lines_.size()) {
           return absl::InvalidArgumentError(
               absl::StrCat("the here-document has no end: add a line with only ", document.name));
@@ -233,6 +239,7 @@ class DockerfileReader {
           text.remove_prefix(std::min(text.find_first_not_of('\t'), text.size()));
         }
         if (text == document.name) break;
+        if (near_miss == 0 && absl::StripAsciiWhitespace(text) == document.name) near_miss = next_;
         absl::StrAppend(&document.content, text, "\n");
       }
       if (instruction->keyword == "RUN" && !sdk::IsUtf8Text(document.content)) {
