@@ -57,13 +57,16 @@ def main(skiff: str, rounds: int, scratch: pathlib.Path) -> None:
     (context / "requirements.txt").write_text("none\n")
     for i in range(COPIED_FILES):
         (context / f"src/{i}.py").write_bytes(bytes(10_000))
-    archive = str(scratch / "image.tar")
-    run(["sh", str(MAKE_IMAGE), BASE, archive])
     data_dir = f"--data-dir={scratch}/data"
     buildah = ["buildah", f"--root={scratch}/graph", f"--runroot={scratch}/run",
                "--storage-driver=overlay"]
-    run([skiff, "image", "load", data_dir, archive])
-    run([*buildah, "pull", f"docker-archive:{archive}"])
+    # buildah makes the base, because it needs one with a history.
+    run(["sh", str(MAKE_IMAGE), BASE, f"{scratch}/busybox.tar"])
+    run(["tar", "-xf", f"{scratch}/busybox.tar", "-C", str(scratch)])
+    (scratch / "Dockerfile").write_text("FROM scratch\nADD layer.tar /\n")
+    run([*buildah, "build", f"--tag={BASE}", str(scratch)])
+    run([*buildah, "push", BASE, f"docker-archive:{scratch}/base.tar:{BASE}"])
+    run([skiff, "image", "load", data_dir, f"{scratch}/base.tar"])
     ours = [skiff, "image", "build", data_dir, "--tag=app", str(context)]
     theirs = [*buildah, "build", "--layers", "--pull-never", "--isolation=chroot", "--tag=app",
               "--ulimit=nofile=4096:4096", "--ulimit=nproc=16384:16384", str(context)]

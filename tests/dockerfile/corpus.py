@@ -163,7 +163,8 @@ def _shown(content):
 
 def _apply_layer(layer, files):
     members = [(os.path.normpath("/" + member.name).lstrip("/"), member) for member in layer]
-    for name, _ in members:
+    named = {name for name, _ in members}
+    for name in named:
         parent, leaf = os.path.split(name)
         if leaf.startswith(".wh."):
             hidden = parent if leaf == ".wh..wh..opq" else os.path.join(parent, leaf[4:])
@@ -173,8 +174,9 @@ def _apply_layer(layer, files):
     for name, member in members:
         if not name or "/.wh." in "/" + name:
             continue
-        for parent in pathlib.PurePath(name).parents[:-1]:
-            files.setdefault(str(parent), "755 0:0 directory")
+        # In Docker, a parent that the layer leaves out loses its owner and mode.
+        for parent in {str(each) for each in pathlib.PurePath(name).parents[:-1]} - named:
+            files[parent] = "755 0:0 directory"
         what = (
             "directory"
             if member.isdir()

@@ -152,7 +152,15 @@ absl::Status CopyPlan::AddFileAs(const std::string& path, sdk::SourceFile file) 
   return AddFiles(target.parent_path(), {std::move(file)});
 }
 
-std::vector<sdk::SourceFile> CopyPlan::Finish() && {
+absl::StatusOr<std::vector<sdk::SourceFile>> CopyPlan::Finish() && {
+  const sdk::SourceTree image = sdk::SourceTree::OfLayers(layer_dirs_);
+  // A parent sorts before its children, so this loop visits those that it adds.
+  for (auto entry = entries_.end(); entry != entries_.begin();) {
+    const std::string parent = std::filesystem::path((--entry)->first).parent_path();
+    if (parent.empty() || entries_.contains(parent)) continue;
+    SKIFF_ASSIGN_OR_RETURN(const std::optional<sdk::SourceFile> found, image.Find(parent));
+    entries_[parent] = found.value_or(sdk::SourceFile::Directory(parent));
+  }
   std::vector<sdk::SourceFile> out;
   out.reserve(entries_.size());
   for (auto& [name, file] : entries_) out.push_back(std::move(file));

@@ -45,8 +45,9 @@ class CopyPlan {
   // Adds one file as `path`, or as what a link there leads to.
   absl::Status AddFileAs(const std::string& path, sdk::SourceFile file);
 
-  // Parents come first.
-  std::vector<sdk::SourceFile> Finish() &&;
+  // Returns the entries, each after its parents. Those that the image has are repeated, because
+  // Docker gives a parent that a layer leaves out to root.
+  absl::StatusOr<std::vector<sdk::SourceFile>> Finish() &&;
 
  private:
   const std::vector<std::string> layer_dirs_;

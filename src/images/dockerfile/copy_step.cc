@@ -253,7 +253,7 @@ class CopyStep {
     if (!owner_.empty()) {
       SKIFF_ASSIGN_OR_RETURN(owner, FindCopyOwner(scope_.files.image, owner_));
     }
-    CopyPlan plan(scope_.files.image.layer_dirs, owner, mode_);
+    CopyPlan plan(scope_.files.Layers(), owner, mode_);
     const bool renames =
         sources_.size() == 1 && !into_directory_ && !plan.HasDirectory(destination_);
     for (const CopySource& source : sources_) {
@@ -265,7 +265,7 @@ class CopyStep {
         SKIFF_RETURN_IF_ERROR(plan.AddFiles(destination_, source.files));
       }
     }
-    *out = std::move(plan).Finish();
+    SKIFF_ASSIGN_OR_RETURN(*out, std::move(plan).Finish());
     return absl::OkStatus();
   }
 
@@ -310,9 +310,9 @@ absl::StatusOr<RootFiles> CreateWorkingDirectory(const StepScope& scope) {
   SKIFF_RETURN_IF_ERROR(runtime::AsFileOwner([&]() -> absl::Status {
     // A later step may add an unknown user.
     owner = FindImageUser(scope.files.image, scope.config.TextOf("User")).value_or(FileOwner());
-    CopyPlan plan(scope.files.image.layer_dirs, owner, "");
+    CopyPlan plan(scope.files.Layers(), owner, "");
     SKIFF_RETURN_IF_ERROR(plan.AddDirectories(directory).status());
-    missing = std::move(plan).Finish();
+    SKIFF_ASSIGN_OR_RETURN(missing, std::move(plan).Finish());
     return absl::OkStatus();
   }));
   if (missing.empty()) return scope.files;

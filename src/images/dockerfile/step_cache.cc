@@ -74,10 +74,10 @@ std::vector<std::string> RootFiles::DiffIds() const {
   return out;
 }
 
-sdk::SourceTree RootFiles::Tree() const {
+std::vector<std::string> RootFiles::Layers() const {
   std::vector<std::string> layers = image.layer_dirs;
   if (!image.parents_dir.empty()) layers.push_back(image.parents_dir);
-  return sdk::SourceTree::OfLayers(std::move(layers));
+  return layers;
 }
 
 absl::StatusOr<RootFiles> StepCache::Find(const std::string& alias) const {

@@ -37,7 +37,9 @@ struct RootFiles {
   std::string created = {};    // RFC 3339; may be empty.
 
   std::vector<std::string> DiffIds() const;
-  sdk::SourceTree Tree() const;
+  // With the layer that corrects the attributes of parent directories.
+  std::vector<std::string> Layers() const;
+  sdk::SourceTree Tree() const { return sdk::SourceTree::OfLayers(Layers()); }
 };
 
 class StepCache {
