@@ -44,7 +44,6 @@ BuildCluster::~BuildCluster() {
   if (!removed.ok()) std::cerr << "Warning: " << removed.message() << "\n";
 }
 
-// Takes the first directory that no other process has, and empties all such directories.
 absl::Status BuildCluster::ChooseDirectory() {
   const std::string parent = environment_.store->dir() + "/builders";
   mkdir(parent.c_str(), 0700);

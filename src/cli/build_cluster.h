@@ -29,9 +29,10 @@ class BuildCluster {
   absl::StatusOr<std::string> Run(const images::CommandStep& step, const runtime::Staging& staging,
                                   const runtime::EntryFilter& filter);
 
- private:
+  // The first step of Open: takes a directory, and removes what killed builds have left.
   absl::Status ChooseDirectory();
 
+ private:
   const images::BuildEnvironment& environment_;
   const Dockerfile& settings_;
   std::string directory_;

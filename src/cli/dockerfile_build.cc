@@ -71,6 +71,9 @@ absl::Status BuildWithSkiff(const Dockerfile& settings, runtime::ImagePuller* pu
   images::BuildEnvironment environment{puller->store(), "default", &cancellation, &digests,
                                        /*is_trusted=*/true};
   environment.progress = [](const std::string& text) { std::cout << text << std::flush; };
+  environment.proxy_variables =
+      BuildArgumentsOf({"HTTP_PROXY", "HTTPS_PROXY", "FTP_PROXY", "NO_PROXY", "http_proxy",
+                        "https_proxy", "ftp_proxy", "no_proxy"});
   environment.find_image = [&](const std::string& name) {
     const auto logins = [&]() -> absl::StatusOr<std::vector<runtime::RegistryCredential>> {
       SKIFF_ASSIGN_OR_RETURN(const ImageReference reference, ParseReference(name));
@@ -86,7 +89,8 @@ absl::Status BuildWithSkiff(const Dockerfile& settings, runtime::ImagePuller* pu
                                 const runtime::EntryFilter& filter) -> absl::StatusOr<std::string> {
     const absl::Status opened = cluster.Open();
     *lacks_means = !opened.ok();
-    SKIFF_RETURN_IF_ERROR(Annotate(opened, "cannot run containers"));
+    if (!opened.ok())
+      return absl::UnavailableError(absl::StrCat("cannot run containers: ", opened.message()));
     return cluster.Run(step, staging, filter);
   };
   const absl::Status built = images::BuildDockerfile(environment, settings, context).status();
@@ -103,13 +107,10 @@ absl::StatusOr<runtime::Image> BuildIntoStore(Dockerfile settings, runtime::Imag
       settings.network == "private") {
     settings.network.clear();
   }
-  Dockerfile own = settings;
-  own.args.merge(BuildArgumentsOf({"HTTP_PROXY", "HTTPS_PROXY", "FTP_PROXY", "NO_PROXY",
-                                   "http_proxy", "https_proxy", "ftp_proxy", "no_proxy"}));
   SKIFF_ASSIGN_OR_RETURN(const auto puller, worker::MakePuller(store, registries_file));
-  absl::Status built = sdk::CheckDockerfileSettings(own);
+  absl::Status built = sdk::CheckDockerfileSettings(settings);
   bool lacks_means = !built.ok();  // Another builder has networks of its own.
-  if (built.ok()) built = BuildWithSkiff(own, puller.get(), &lacks_means);
+  if (built.ok()) built = BuildWithSkiff(settings, puller.get(), &lacks_means);
   if (!built.ok()) {
     const std::string builder = FindExternalBuilder();
     if (builder.empty() || !(lacks_means || absl::IsUnimplemented(built))) return built;
@@ -161,6 +162,9 @@ absl::Status AddBuildSecret(const std::string& option, Dockerfile* settings) {
 }
 
 absl::StatusOr<int> PruneBuildCache(runtime::ImageStore* store) {
+  const images::BuildEnvironment environment{store};
+  const Dockerfile settings;
+  SKIFF_RETURN_IF_ERROR(BuildCluster(environment, settings).ChooseDirectory());
   SKIFF_ASSIGN_OR_RETURN(const images::PrunedSteps pruned, images::PruneCachedSteps(store, ""));
   SKIFF_RETURN_IF_ERROR(worker::RemoveContainerFiles(CacheMountsDirectory(*store)));
   return static_cast<int>(pruned.ids.size());

@@ -1,20 +1,31 @@
 #include "images/command_pod.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
+#include <filesystem>
 #include <memory>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "images/image_step_pod.h"
 #include "sdk/egress/egress_options.h"
 
 namespace skiff::images {
 namespace {
+
+constexpr int kAbandonedPodTries = 30;
+
+// Has an empty file for each running step. The private clusters of the command line reach the same
+// store by other paths, and so have other directories.
+std::string RunningStepsDirectory(const runtime::ImageStore& store) {
+  return absl::StrCat(store.dir(), "/", StepPodName(store, "running"));
+}
 
 class CommandPod {
  public:
@@ -30,8 +41,15 @@ class CommandPod {
     SKIFF_RETURN_IF_ERROR(ApplySettings());
     for (const CommandMount& mount : request_.step.mounts) SKIFF_RETURN_IF_ERROR(AddMount(mount));
     const bool has_secrets = !secret_->data().empty();
+    const std::string directory = RunningStepsDirectory(*task_.store());
+    const std::string record = absl::StrCat(directory, "/", request_.name_space, ".", name_);
+    mkdir(directory.c_str(), 0700);
+    if (mknod(record.c_str(), S_IFREG | 0600, 0) != 0 && errno != EEXIST) {
+      return ErrnoStatus(errno, record);
+    }
     const absl::Cleanup remove = [&] {
       if (has_secrets) DeleteSecret();
+      unlink(record.c_str());
     };
     if (has_secrets) SKIFF_RETURN_IF_ERROR(CreateSecret());
     return RunStepPod(task_, request_.name_space, std::move(pod_), "the command",
@@ -162,6 +180,31 @@ absl::StatusOr<std::string> RunCommandInPod(const ImageTask& task, const Command
                                             const runtime::Staging& staging,
                                             const runtime::EntryFilter& filter) {
   return CommandPod(task, request).Run(staging, filter);
+}
+
+std::vector<std::string> AbandonedCommandPods(const runtime::ImageStore& store) {
+  std::vector<std::string> steps;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(RunningStepsDirectory(store), error), end;
+       !error && it != end; it.increment(error)) {
+    steps.push_back(it->path().filename());
+  }
+  return steps;
+}
+
+void DeleteAbandonedCommandPods(const ImageTask& task, const std::vector<std::string>& steps) {
+  for (const std::string& step : steps) {
+    const std::pair<std::string, std::string> names = absl::StrSplit(step, '.');
+    const auto is_gone = [&](const char* kind) {
+      const absl::Status deleted = task.objects->Delete({kind, names.first, names.second}, 0);
+      return deleted.ok() || absl::IsNotFound(deleted);
+    };
+    // The control plane may have no leader yet.
+    for (int tries = 1; !is_gone("secrets") || !is_gone("pods"); ++tries) {
+      if (tries == kAbandonedPodTries || !task.cancellation->Sleep(absl::Seconds(2))) return;
+    }
+    unlink(absl::StrCat(RunningStepsDirectory(*task.store()), "/", step).c_str());
+  }
 }
 
 }  // namespace skiff::images

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "images/container_snapshot.h"
 #include "images/dockerfile/build_environment.h"
@@ -24,5 +25,11 @@ struct CommandPodRequest {
 absl::StatusOr<std::string> RunCommandInPod(const ImageTask& task, const CommandPodRequest& request,
                                             const runtime::Staging& staging,
                                             const runtime::EntryFilter& filter);
+
+// Returns the steps that an earlier process over this store was running when it was killed, as
+// "NAMESPACE.POD". Call it before any build starts.
+std::vector<std::string> AbandonedCommandPods(const runtime::ImageStore& store);
+// Deletes their pods and Secrets. What it cannot delete stays for the next start.
+void DeleteAbandonedCommandPods(const ImageTask& task, const std::vector<std::string>& steps);
 
 }  // namespace skiff::images

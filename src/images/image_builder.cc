@@ -217,7 +217,7 @@ struct ImageBuilder::Flight {
 
 absl::StatusOr<std::string> ImageBuilder::BuildOnce(
     const ImageTask& task, const std::string& alias,
-    absl::FunctionRef<absl::StatusOr<std::string>()> build) {
+    absl::FunctionRef<absl::StatusOr<std::string>()> build, bool takes_result) {
   const auto own = std::make_shared<Flight>();
   while (true) {
     if (task.cancellation->cancelled()) return absl::CancelledError("it was cancelled");
@@ -233,6 +233,7 @@ absl::StatusOr<std::string> ImageBuilder::BuildOnce(
            !finished_.AwaitFor(&mutex_, kFlightCancellationInterval,
                                [&] { return other->result.has_value(); })) {
     }
+    if (!takes_result) continue;
     // Other failures may be due to the other caller: its rights, its files or its cancellation.
     const auto result = other->result.value_or(absl::CancelledError());
     if (result.ok() || absl::IsFailedPrecondition(result.status())) return result;
@@ -260,8 +261,9 @@ absl::StatusOr<std::string> ImageBuilder::BuildFromDockerfile(const ImageTask& t
                                 const runtime::EntryFilter& filter) {
     return RunCommandInPod(task, {name_space, settings, step}, staging, filter);
   };
-  environment.share = [&](const std::string& alias, BuildEnvironment::MakeImage make) {
-    return BuildOnce(task, alias, make);
+  // The other build may have had other secrets, so only the cache passes its result on.
+  environment.in_turn = [&](const std::string& alias, BuildEnvironment::MakeImage make) {
+    return BuildOnce(task, alias, make, /*takes_result=*/false);
   };
   return BuildDockerfile(environment, settings, context);
 }

@@ -35,9 +35,11 @@ class ImageBuilder {
                                                   const Dockerfile& settings,
                                                   const std::string& name_space,
                                                   sdk::BuildInputs* inputs);
-  // Calls `build` unless another thread is building the alias.
+  // Calls `build` unless another thread is building the alias. Without `takes_result`, it waits for
+  // that thread and then calls `build`.
   absl::StatusOr<std::string> BuildOnce(const ImageTask& task, const std::string& alias,
-                                        absl::FunctionRef<absl::StatusOr<std::string>()> build);
+                                        absl::FunctionRef<absl::StatusOr<std::string>()> build,
+                                        bool takes_result = true);
 
   sdk::FileDigests digests_;
   Mutex mutex_;

@@ -241,7 +241,11 @@ absl::Status ImageRoutes::StartBuild(const apiserver::http::RoutedRequest& reque
     sdk::UserClient client(client_, authorizer, user);
     sdk::Objects objects(&client, task.loop, client_);
     task.objects = &objects;
-    task.is_trusted = false;
+    task.is_trusted =
+        apiserver::Permit(
+            *authorizer,
+            {.user = user.get(), .verb = "*", .group = "*", .version = "*", .resource = "*"})
+            .ok();
     return service_->Build(task, definition, name_space, &inputs);
   };
   return RunForRequest(service_, request, answer, work);

@@ -7,6 +7,7 @@
 #include "apiserver/http/pod_host.h"
 #include "base/callback.h"
 #include "base/status.h"
+#include "images/command_pod.h"
 #include "images/dockerfile/dockerfile_build.h"
 #include "runtime/image/digest.h"
 #include "sdk/images/image_definition.h"
@@ -66,7 +67,18 @@ std::function<void(const std::string&)> GuardedProgress(std::shared_ptr<HostCall
 }  // namespace
 
 ImageService::ImageService(ImageServiceOptions options)
-    : options_(options), pool_(std::make_unique<ElasticPool>(kMostImageThreads)) {}
+    : options_(options), pool_(std::make_unique<ElasticPool>(kMostImageThreads)) {
+  if (options_.simulates_pods || options_.puller == nullptr) return;
+  const std::vector<std::string> abandoned = AbandonedCommandPods(*options_.puller->store());
+  if (abandoned.empty()) return;
+  const auto clean_up = [abandoned](const ImageTask& task) {
+    DeleteAbandonedCommandPods(task, abandoned);
+    return std::string();
+  };
+  Start(
+      clean_up, [](const std::string&) {}, [](const absl::StatusOr<std::string>&) {})
+      .IgnoreError();
+}
 
 void ImageService::Cancel() {
   const MutexLock lock(&mutex_);

@@ -115,6 +115,10 @@ services:
             printed = self.compose(project, "-f", override, *words, fails=True, **builder)
             self.assertIn("the build context", printed)
             self.assertEqual("it is pulled instead" in printed, pulls)
+        override.write_text(
+            "services: {app: {image: 127.0.0.1:9/absent, build: {dockerfile_inline: FORM x}}}")
+        self.assertNotIn("pulled instead",
+                         self.compose(project, "-f", override, "up", "-d", fails=True, **builder))
         self.compose(project, "down")
 
     def test_tiers(self):

@@ -5,11 +5,12 @@ import json
 import subprocess
 import tarfile
 
-from images import image_case
 from images.registries import MockRegistry, reply
 from support import SKIFF, eventually, temporary_directory
 from support.docker_engine import COMPOSE, DOCKER, IMAGE, EngineTest, main
 from support.image import add_entry
+
+from images import image_case
 
 
 def context_of(text):
@@ -124,6 +125,19 @@ class Build(EngineTest):
                 self.assertIn("asleep\n", client.stdout)
             finally:
                 client.kill()
+        eventually(lambda: self.objects("pods"), [])
+
+    def test_a_restart_removes_the_step_of_a_killed_daemon(self):
+        self.write("RUN echo begun; sleep 1000")
+        with subprocess.Popen(
+            [DOCKER, "build", self.context],
+            env=self.engine.env,
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        ) as client:
+            self.assertIn("begun\n", client.stdout)
+            self.engine.restart()
         eventually(lambda: self.objects("pods"), [])
 
     def test_prune(self):

@@ -3,6 +3,7 @@
 import io
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -143,6 +144,23 @@ class Command(unittest.TestCase):
             with self.subTest(expected):
                 self.skiff("build", "-t", "built:1", *words, given=given)
                 self.assertEqual(self.file("from"), rf'644 0:0 "{expected}\n"')
+
+    def test_the_shells_proxy_reaches_commands_but_no_argument(self):
+        self.options["env"]["ftp_proxy"] = "private"
+        self.build("FROM base:1\nARG ftp_proxy\nENV KEPT=$ftp_proxy\nRUN echo $ftp_proxy:$KEPT >/p")
+        self.assertEqual(self.file("p"), r'644 0:0 "private:\n"')
+
+    def test_cache_keys_differ_between_stores(self):
+        def keys():
+            self.build("FROM base:1\nCOPY a /\n")
+            return re.findall(
+                r"build-step-cache@\S+", (self.work / "data/images/images").read_text()
+            )
+
+        first = keys()
+        shutil.rmtree(self.work / "data")
+        self.skiff("load", self.work / "base.tar")
+        self.assertEqual(len({*first, *keys()}), 2)
 
     def test_an_interrupted_build_cleans_up(self):
         build = self.start_sleeping()

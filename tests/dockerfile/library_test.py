@@ -1,6 +1,7 @@
 """Image.from_dockerfile, embedded and through `connect`: the cache, errors and rights."""
 
 import concurrent.futures
+import hashlib
 import json
 import os
 import subprocess
@@ -208,6 +209,36 @@ class Embedded(Shared, unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             self.assertEqual(len(set(pool.map(CLUSTER.build_image, [image] * 3))), 1)
 
+    def test_a_build_does_not_get_the_failure_of_another_secret(self):
+        text = (
+            "FROM base:1\nRUN --mount=type=secret,id=a,env=A echo begun; sleep 0.5; test $A = 1\n"
+        )
+        wrong, right = (self.image(text, secrets={"a": value}) for value in "01")
+        lines = []
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            failing = pool.submit(CLUSTER.build_image, wrong, progress=lines.append)
+            eventually(lambda: "begun" in lines)
+            CLUSTER.build_image(right)
+            self.assertIsInstance(failing.exception(), skiff.ImageBuildError)
+
+    def test_a_stage_that_is_pruned_meanwhile_is_an_error(self):
+        def prune(line):
+            if line == "asleep":
+                for image in CLUSTER.list_images():
+                    if image.id not in before and image.size_bytes < 100:
+                        CLUSTER.remove_image(image.id)
+                (self.context / "pruned").touch()
+
+        url = corpus.serve(self.context, self.addCleanup, HOST)
+        before = {image.id for image in CLUSTER.list_images()}
+        image = self.image(
+            "FROM scratch AS small\nCOPY <<EOF /small/file\nEOF\nFROM base:1\n"
+            f"RUN echo asleep; until wget -q {url}/pruned; do sleep 0.1; done\n"
+            "COPY --from=small /small/* /\n"
+        )
+        with self.assertRaisesRegex(skiff.ImageBuildError, "removed from the store"):
+            CLUSTER.build_image(image, progress=prune, timeout=PATIENCE)
+
     def test_a_timeout_removes_the_pod_and_the_secret(self):
         image = self.image(
             "FROM base:1\nRUN --mount=type=secret,id=a sleep 1000", secrets={"a": "b"}
@@ -230,7 +261,7 @@ class Connected(Shared, unittest.TestCase):
         cls.client = skiff.connect(CLUSTER.kubeconfig)
         cls.addClassCleanup(cls.client.close)
 
-    def test_tags_and_commands_need_rights(self):
+    def test_tags_commands_and_downloads_need_rights(self):
         rbac = "rbac.authorization.k8s.io"
         CLUSTER.apply(
             [
@@ -271,11 +302,17 @@ class Connected(Shared, unittest.TestCase):
         with self.assertRaisesRegex(skiff.ForbiddenError, 'create resource "pods"'):
             builder.build_image(self.image("FROM base:1\nRUN echo not cached"))
 
-    def test_the_server_downloads_nothing_from_its_loopback(self):
         self.write("a", "served")
-        self.build(f"FROM base:1\nADD {corpus.serve(self.context, self.addCleanup, HOST)}/a /")
+        checksum = "--checksum=sha256:" + hashlib.sha256(b"served").hexdigest()
+        far, loopback = (
+            corpus.serve(self.context, self.addCleanup, host) for host in (HOST, "127.0.0.1")
+        )
+        self.build(f"FROM base:1\nADD {loopback}/a /")
+        builder.build_image(self.image(f"FROM base:1\nADD {checksum} {far}/a /far"))
+        with self.assertRaisesRegex(skiff.ForbiddenError, "without --checksum"):
+            builder.build_image(self.image(f"FROM base:1\nADD {far}/a /"))
         with self.assertRaisesRegex(skiff.ImageBuildError, "cannot download"):
-            self.build(f"FROM base:1\nADD {corpus.serve(self.context, self.addCleanup)}/a /")
+            builder.build_image(self.image(f"FROM base:1\nADD {checksum} {loopback}/a /near"))
 
     def test_the_server_reads_no_path_of_its_own(self):
         self.write("Dockerfile", "FROM base:1\n")

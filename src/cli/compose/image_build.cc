@@ -36,9 +36,12 @@ absl::StatusOr<std::string> EnsureImage(const Build& build, const std::string& d
   }
   const absl::StatusOr<runtime::Image> built = BuildIntoStore(settings, store.get(), "");
   if (built.ok()) return built->id;
-  // A project that is deployed without its sources names published images.
-  if (!build.may_pull || rebuild || absl::IsCancelled(built.status()) ||
-      !FindExternalBuilder().empty()) {
+  // A project that is deployed without its sources names published images. A malformed file or a
+  // command that fails must not deploy those.
+  const absl::Status& error = built.status();
+  const bool lacks_input = absl::IsNotFound(error) || absl::IsUnimplemented(error) ||
+                           absl::IsUnavailable(error) || absl::IsPermissionDenied(error);
+  if (!build.may_pull || rebuild || !lacks_input || !FindExternalBuilder().empty()) {
     return built.status();
   }
   std::cerr << "Warning: cannot build " << build.image << ": " << built.status().message()

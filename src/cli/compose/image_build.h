@@ -11,8 +11,8 @@
 namespace skiff::cli::compose {
 
 // Returns the ID of the image in the cluster's data directory, after building it if it is missing
-// or `rebuild` is set. Returns "" if the build has failed, no other builder is installed, and the
-// image may be pulled instead. `data_dir` may be empty, as for `skiff image`.
+// or `rebuild` is set. Returns "" if the build lacks a file, a base or a feature, no other builder
+// is installed, and the image may be pulled instead. `data_dir` may be empty, as for `skiff image`.
 absl::StatusOr<std::string> EnsureImage(const Build& build, const std::string& data_dir,
                                         bool rebuild);
 

@@ -50,7 +50,8 @@ struct BuildEnvironment {
   std::string name_space;  // Of the cache.
   http::Cancellation* cancellation = nullptr;
   sdk::FileDigests* digests = nullptr;
-  // False: ADD does not download from this machine's loopback or link-local addresses.
+  // False: the caller must not read what only this machine can reach. ADD then needs a checksum for
+  // a URL, and does not connect to loopback or link-local addresses.
   bool is_trusted = false;
   std::function<void(const std::string& text)> progress;
   // Returns the image that FROM or --from names, and pulls it if need be.
@@ -59,8 +60,10 @@ struct BuildEnvironment {
   std::function<absl::StatusOr<std::string>(
       const CommandStep& step, const runtime::Staging& staging, const runtime::EntryFilter& filter)>
       run_command;
-  // Optional. Calls `make`, or returns the result of a concurrent call with the same alias.
-  std::function<absl::StatusOr<std::string>(const std::string& alias, MakeImage make)> share;
+  // Optional. Calls `make` once no other call with the same alias is under way.
+  std::function<absl::StatusOr<std::string>(const std::string& alias, MakeImage make)> in_turn;
+  // For RUN, as the proxy arguments are, but no ARG sees them.
+  std::map<std::string, std::string> proxy_variables;
 };
 
 }  // namespace skiff::images

@@ -56,7 +56,10 @@ class CopyStep {
     if (destination.empty()) return absl::InvalidArgumentError("the destination is empty");
     destination_ = PathInImage(scope_.config, destination);
     into_directory_ = destination.ends_with('/') || LeafOfName(destination) == "." || parents_;
-    for (const std::string& word : words) SKIFF_RETURN_IF_ERROR(AddSources(word));
+    absl::Status added;
+    for (size_t i = 0; i < words.size() && added.ok(); ++i) added = AddSources(words[i]);
+    SKIFF_RETURN_IF_ERROR(other_files_.CheckPresent());  // It is the cause of any other error.
+    SKIFF_RETURN_IF_ERROR(added);
     if (!checksum_.empty() && (sources_.size() != 1 || sources_[0].url.empty())) {
       return absl::InvalidArgumentError("--checksum needs one URL as the source");
     }
@@ -79,8 +82,8 @@ class CopyStep {
     for (const auto& [name, written] : instruction_.flags) {
       SKIFF_ASSIGN_OR_RETURN(const std::string value, scope_.expander.Word(written));
       if (name == "from") {
-        SKIFF_ASSIGN_OR_RETURN(const RootFiles files, scope_.files_of(value));
-        other_tree_ = files.Tree();
+        SKIFF_ASSIGN_OR_RETURN(other_files_, scope_.files_of(value));
+        other_tree_ = other_files_.Tree();
         from_ = value;
       } else if (name == "exclude") {
         SKIFF_RETURN_IF_ERROR(Annotate(excluded_.Add(value), "--exclude"));
@@ -126,6 +129,11 @@ class CopyStep {
       return runtime::AsFileOwner([&] { return AddMatches(source); });
     }
     if (!is_add_) return absl::InvalidArgumentError("COPY cannot download a URL: use ADD");
+    if (checksum_.empty() && !scope_.environment.is_trusted) {
+      return absl::PermissionDeniedError(
+          "only an administrator may ADD a URL without --checksum: give one, or download it in a "
+          "RUN");
+    }
     const std::string address = source.substr(0, source.find_first_of("#?"));
     const std::string name = absl::c_count(address, '/') > 2 ? LeafOfName(address) : "";
     sources_.push_back({{{SourceName(name)}}, true, unpack_.value_or(false), source});
@@ -206,6 +214,9 @@ class CopyStep {
       if (checksum_.empty()) continue;
       SKIFF_ASSIGN_OR_RETURN(const std::string digest, runtime::DigestOfFile(file->path));
       if (digest == checksum_) continue;
+      if (!scope_.environment.is_trusted) {
+        return absl::FailedPreconditionError("the download has another checksum");
+      }
       return absl::FailedPreconditionError(
           absl::StrCat("the download has the checksum ", digest, ", not ", checksum_));
     }
@@ -283,6 +294,7 @@ class CopyStep {
   const Instruction& instruction_;
   const bool is_add_;
   std::string from_;
+  RootFiles other_files_;
   std::optional<sdk::SourceTree> other_tree_;
   sdk::IgnorePatterns excluded_;
   std::string owner_;

@@ -81,6 +81,8 @@ class RunStep {
     for (const auto& [name, value] : scope_.settings.args) {
       if (IsProxyArgument(name)) step_.env.emplace(name, value);
     }
+    const auto& proxies = scope_.environment.proxy_variables;
+    step_.env.insert(proxies.begin(), proxies.end());
     return scope_.cache.Extend(
         scope_.files, identity_,
         [this](const runtime::Staging& staging, const std::string& key) {
@@ -184,6 +186,7 @@ class RunStep {
       SKIFF_ASSIGN_OR_RETURN(bound.digest, scope_.environment.digests->DigestOf(bound.files));
       return absl::OkStatus();
     }));
+    if (bound.image) SKIFF_RETURN_IF_ERROR(bound.image->CheckPresent());
     bound_.push_back(std::move(bound));
     return absl::OkStatus();
   }

@@ -1,7 +1,9 @@
 #include "images/dockerfile/step_cache.h"
 
+#include <openssl/rand.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <map>
 
@@ -21,6 +23,24 @@ namespace skiff::images {
 namespace {
 
 constexpr size_t kMostDockerfileLayers = 499;
+
+absl::StatusOr<std::string> CacheSaltOf(runtime::ImageStore* store) {
+  const std::string path = store->dir() + "/build-salt";
+  if (auto salt = ReadFileContents(path); !absl::IsNotFound(salt.status())) return salt;
+  std::string salt(32, '\0');
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(salt.data()), static_cast<int>(salt.size())) !=
+      1) {
+    return absl::InternalError("cannot draw the salt of the build cache");
+  }
+  SKIFF_ASSIGN_OR_RETURN(const auto staging, store->NewStaging());
+  SKIFF_RETURN_IF_ERROR(staging->AddFile("salt", salt));
+  SKIFF_RETURN_IF_ERROR(staging->Sync());
+  // The first of several builds wins.
+  if (link((staging->path() + "/salt").c_str(), path.c_str()) != 0 && errno != EEXIST) {
+    return ErrnoStatus(errno, path);
+  }
+  return ReadFileContents(path);
+}
 
 }  // namespace
 
@@ -74,6 +94,14 @@ std::vector<std::string> RootFiles::DiffIds() const {
   return out;
 }
 
+absl::Status RootFiles::CheckPresent() const {
+  for (const std::string& layer : Layers()) {
+    if (access(layer.c_str(), F_OK) == 0) continue;
+    return absl::AbortedError("the source was removed from the store meanwhile: build again");
+  }
+  return absl::OkStatus();
+}
+
 std::vector<std::string> RootFiles::Layers() const {
   std::vector<std::string> layers = image.layer_dirs;
   if (!image.parents_dir.empty()) layers.push_back(image.parents_dir);
@@ -111,8 +139,11 @@ absl::StatusOr<std::string> StepCache::Make(const RootFiles& parent, const std::
 
 absl::StatusOr<RootFiles> StepCache::Extend(const RootFiles& parent, const std::string& identity,
                                             MakeLayer make, bool* was_cached) {
+  if (salt_.empty()) {
+    SKIFF_ASSIGN_OR_RETURN(salt_, CacheSaltOf(environment_.store));
+  }
   const std::string key =
-      runtime::DigestOf(absl::StrCat(absl::StrJoin(parent.DiffIds(), " "), "\n", identity));
+      runtime::DigestOf(absl::StrCat(salt_, absl::StrJoin(parent.DiffIds(), " "), "\n", identity));
   const std::string alias = absl::StrCat(StepRepository(environment_.name_space), "-cache@", key);
   const bool may_reuse = !rebuild_ || !built_.insert(key).second;
   if (may_reuse) {
@@ -127,8 +158,9 @@ absl::StatusOr<RootFiles> StepCache::Extend(const RootFiles& parent, const std::
     }
     return Make(parent, alias, key, make);
   };
-  SKIFF_ASSIGN_OR_RETURN(const std::string reference,
-                         environment_.share ? environment_.share(alias, make_image) : make_image());
+  SKIFF_ASSIGN_OR_RETURN(const std::string reference, environment_.in_turn
+                                                          ? environment_.in_turn(alias, make_image)
+                                                          : make_image());
   return Find(reference);
 }
 

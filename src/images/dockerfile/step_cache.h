@@ -4,6 +4,9 @@
 // steps of a definition, the key is an alias of an image in the store. That image has only files:
 // the configuration is derived again by every build, so a changed LABEL or CMD rebuilds nothing.
 //
+// Keys include a random salt of the store. Any pod may name an alias, so it must not be
+// predictable.
+//
 // Threads: one build's; blocks.
 #pragma once
 
@@ -37,6 +40,8 @@ struct RootFiles {
   std::string created = {};    // RFC 3339; may be empty.
 
   std::vector<std::string> DiffIds() const;
+  // kAborted: a layer was removed from the store, so what was read of the tree may be wrong.
+  absl::Status CheckPresent() const;
   // With the layer that corrects the attributes of parent directories.
   std::vector<std::string> Layers() const;
   sdk::SourceTree Tree() const { return sdk::SourceTree::OfLayers(Layers()); }
@@ -66,6 +71,7 @@ class StepCache {
   const BuildEnvironment& environment_;
   const bool rebuild_;
   std::set<std::string> built_;
+  std::string salt_;
 };
 
 // Appends a field to a step's identity, so that no two lists of fields give the same text.
