@@ -57,6 +57,7 @@ struct ContainerCall {
   bool keeps_file_types = false;  // Of kWriteArchive: no directory replaces a file, or the reverse.
   uint16_t columns = 0;  // Also the first size of the terminal of a command, or of the next start.
   uint16_t rows = 0;
+  std::vector<std::string> groups = {};  // Of kExec: further groups of `user`, by name or number.
 };
 
 }  // namespace skiff

@@ -45,6 +45,7 @@ absl::Status ParseContainerCall(const http::Request& request, ContainerCall* out
   }
   out->kind = static_cast<ContainerCall::Kind>(*kind);
   for (const auto& [name, value] : request.query) {
+    if (name == "group") out->groups.push_back(value);
     if (name == "env") out->env.push_back(value);
   }
   out->user = std::string(request.Query("user"));
@@ -107,6 +108,7 @@ std::string RequestHead(const NodeRequest& request) {
   if (request.kind == NodeRequest::Kind::kCall) {
     add("kind", static_cast<int>(request.call.kind));
     for (const std::string& variable : request.call.env) add("env", variable);
+    for (const std::string& group : request.call.groups) add("group", group);
     add("user", request.call.user);
     add("path", request.call.path);
     add("columns", request.call.columns);

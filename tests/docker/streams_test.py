@@ -78,6 +78,17 @@ class StreamsTest(EngineTest):
                            404)
         self.assertEqual(frames(stream.rest()), (bytes(300000), b""))
 
+    def test_removal_while_a_client_reads_the_old_output(self):
+        container = self.detach(IMAGE, "seq", "100000")
+        self.docker("wait", container)
+        stream = Hijacked(self, f"/containers/{container}/attach?logs=1&stdout=1")
+        self.docker("rm", container)
+        self.assertTrue(frames(stream.rest())[0].endswith(b"\n100000\n"))
+
+    def test_exec_as_another_user_keeps_added_groups(self):
+        container = self.detach("--group-add", "999", IMAGE, "sleep", "999")
+        self.assertEqual(self.docker("exec", "-u", "nobody", container, "id", "-G"), "65534 999")
+
     def test_input_sent_before_the_start_arrives_after_the_client_has_left(self):
         container = self.create("-i", IMAGE, "cat")
         stream = Hijacked(self, f"/containers/{container}/attach?stream=1&stdin=1")

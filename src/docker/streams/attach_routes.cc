@@ -73,7 +73,7 @@ void AttachRoutes::BeforeRemove(const Container& container) {
   {
     const MutexLock lock(&mutex_);
     for (const Attachment& each : attachments_) {
-      if (each.container_id == container.id) attached.push_back(each);
+      if (each.container_id == container.id && each.output != nullptr) attached.push_back(each);
     }
   }
   for (const Attachment& each : attached) {

@@ -27,6 +27,7 @@ absl::StatusOr<ContainerCall> ReadExecCall(Settings& body, const Container& cont
   call.process.stderr = body.Bool("AttachStderr");
   call.process.tty = body.Bool("Tty");
   call.user = body.String("User");
+  call.groups = Settings(container.host_config).Strings("GroupAdd");
   call.path = body.String("WorkingDir");
   call.privileged = body.Bool("Privileged");
   // These repeat the path and the later start request.

@@ -71,6 +71,10 @@ absl::StatusOr<std::string> SandboxRuntime::ProgramForCall(const std::string& pr
   if (!call.user.empty()) {
     SKIFF_ASSIGN_OR_RETURN(const ContainerRoot root, ContainerRoot::Of(process));
     SKIFF_ASSIGN_OR_RETURN(user, root.FindUser(call.user));
+    for (const std::string& group : call.groups) {
+      SKIFF_ASSIGN_OR_RETURN(const User member, root.FindUser("0:" + group));
+      user->groups.push_back(member.gid);
+    }
   }
   return AdjustProgram(program, call, user, BoundingSet());
 }
