@@ -333,7 +333,7 @@ class ManyNodesTest(ContainerTest):
             statuses = set(pool.map(lambda action: self.engine.request(
                 "POST", f"/containers/{container}/{action}")[0], actions))
         self.assertLessEqual(statuses, {204, 304, 409})
-        self.post(container, "stop?t=0")
+        self.docker("stop", "-t0", container)
         lines = self.docker("events", "--since=0", f"--until={time.time()}", "--format={{.Action}}",
                             "-f", f"container={container}", "-f", "event=start", "-f", "event=die")
         self.assertEqual(lines.split(), ["start", "die"] * lines.count("start"))
