@@ -64,6 +64,8 @@ def run_file(work, selection, registries, exceptions):
         engine = Engine(home, images=None, options=("--registries", registries))
         stack.callback(engine.close)
         engine.start()
+        # Without this file, docker-py stores its contexts in the working directory.
+        pathlib.Path(engine.env["DOCKER_CONFIG"], "config.json").write_text("{}")
         engine.docker("pull", "alpine")  # Some tests rely on an earlier file to have pulled it.
         left_out = [f"--deselect=tests/integration/{test}"
                     for test, kind in exceptions.items() if kind in NOT_RUN]
@@ -71,7 +73,7 @@ def run_file(work, selection, registries, exceptions):
             [sys.executable, "-m", "pytest", "-q", "-c", "/dev/null", "--rootdir=.", "--tb=short",
              "-p", "no:cacheprovider", "--timeout=90", f"--junitxml={report}", *left_out,
              f"tests/integration/{selection}"], cwd=work / "source", check=False,
-            env={**engine.env, "HOME": str(home), "DOCKER_CONFIG": str(home / ".docker"),
+            env={**engine.env, "HOME": str(home),
                  "PYTHONPATH": f"{PYTHON_PACKAGES}:{work / 'packages'}"})
     results = {}
     module = "tests.integration." + name.removesuffix(".py").replace("/", ".")
