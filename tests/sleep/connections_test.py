@@ -109,11 +109,14 @@ class Connections(unittest.TestCase):
             self.assertFalse(is_held(self.cluster.node_namespace(), app))
 
     def test_a_local_traffic_policy_and_session_affinity(self):
-        app = self.app("sticky", pod=on("node-1"), notes={"idle-after": "1h"}, service={
+        notes = {"idle-after": "1h", "max-held-connections": "2"}
+        app = self.app("sticky", pod=on("node-1"), notes=notes, service={
             "type": "LoadBalancer", "externalTrafficPolicy": "Local", "sessionAffinity": "ClientIP",
             "ports": [{"port": 81, "targetPort": 8080}]})
         # A load balancer would send nothing to a node that reports no endpoint.
         self.assertEqual(get(self.outside, HOST[4], app.spec["healthCheckNodePort"])[0], 200)
+        for _ in range(2):  # Clients that have given up leave their places to the next.
+            connect(self.near, app.ip, 81).close()
         clients = [self.enterContext(connect(*path)) for path in (
             (self.outside, HOST[4], app.spec["ports"][0]["nodePort"]), (self.near, app.ip, 81))]
         with app.serve():

@@ -26,7 +26,7 @@ class Workloads(unittest.TestCase):
         cls.apps = {name: App(cls.cluster, name, HTTPD, **options.get(name, {})) for name in (
             "applied", "stateful", "probed", "shown", "freed", "shared", "scaled", "zero-scale",
             "zero-patch", "patched", "zero-apply", "zero-kubectl")}
-        cls.apps["autoscaled"] = App(cls.cluster, "autoscaled", GREETER)
+        cls.apps.update({name: App(cls.cluster, name, GREETER) for name in ("autoscaled", "late")})
         for app in cls.apps.values():
             app.create()
 
@@ -86,6 +86,24 @@ class Workloads(unittest.TestCase):
             eventually(app.phase, "ScaledToZero")
             eventually(lambda app=app: self.host.ask(app.ip, 80), "refused")
             self.assertEqual(app.replicas(), 0)
+        self.cluster.call("PATCH", f"{apps[0].path}/status",
+                          {"metadata": {"annotations": {"skiff.dev/asleep-replicas": "5"}}})
+        self.assertEqual((apps[0].remembered(), apps[0].replicas()), (None, 0))
+
+    def test_a_connection_from_before_the_annotation_is_activity(self):
+        app = self.apps["late"]
+        def annotate(idle):
+            self.cluster.call("PATCH", app.service_path,
+                              {"metadata": {"annotations": {"skiff.dev/idle-after": idle}}})
+        annotate(None)
+        eventually(app.phase, None)
+        eventually(lambda: self.host.sh(f"busybox nc {app.ip} 80 < /dev/null || true"), "hello\n")
+        with connect(self.host, app.ip) as client:
+            self.assertEqual(converse(client), "hello\nagain\n")
+            annotate("1s")
+            time.sleep(3)
+            self.assertEqual(converse(client, greeted=True), "again\n")
+            self.assertEqual(app.replicas(), 1)
 
     def test_scaling_up_wakes_and_sets_the_size(self):
         app = self.asleep("scaled")

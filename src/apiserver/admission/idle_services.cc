@@ -93,7 +93,20 @@ absl::Status CheckIdleService(const AdmissionRequest& request,
   return absl::OkStatus();
 }
 
+// The permission to write a workload's status must not be enough to scale it.
+void KeepAsleepReplicas(const google::protobuf::Message& old, google::protobuf::Message* object) {
+  if (api::HasAsleepReplicas(old)) {
+    (*api::MutableMetaOf(object)->mutable_annotations())[api::kAsleepReplicasAnnotation] =
+        api::AnnotationValue(*api::MetaOf(old), api::kAsleepReplicasAnnotation);
+  } else if (api::HasAsleepReplicas(*object)) {
+    api::MutableMetaOf(object)->mutable_annotations()->erase(api::kAsleepReplicasAnnotation);
+  }
+}
+
 absl::Status AdmitIdleServices(const AdmissionRequest& request, google::protobuf::Message* object) {
+  if (request.subresource == "status" && object != nullptr && request.old != nullptr) {
+    KeepAsleepReplicas(*request.old, object);
+  }
   const bool is_workload_write = request.subresource.empty() || request.subresource == "scale";
   return object != nullptr && is_workload_write ? AdmitSleepingWorkload(request, object)
                                                 : absl::OkStatus();

@@ -168,11 +168,25 @@ class SleepPass {
 
   // Returns whether the state has lasted that long, and otherwise plans a reconcile for then.
   bool HasLasted(State state, absl::Duration time) {
-    if (memory_->state != state) *memory_ = {state, observed_.now};
+    if (std::exchange(memory_->state, state) != state) memory_->since = observed_.now;
     memory_->since = std::min(memory_->since, observed_.now);  // The clock may have been set back.
     if (observed_.now >= memory_->since + time) return true;
     plan_.WakeAt(memory_->since + time);
     return false;
+  }
+
+  // Pods that never become ready, or never stay so, must not run for ever.
+  bool HasBeenQuietForLong() {
+    int64_t generations = 0;
+    for (const api::ObjectPtr& one : observed_.workloads) generations += one->meta().generation();
+    if (std::exchange(memory_->generations, generations) != generations || busy_) {
+      memory_->quiet_since = absl::InfiniteFuture();
+    }
+    if (busy_) return false;
+    memory_->quiet_since = std::min(memory_->quiet_since, observed_.now);
+    const absl::Time due = memory_->quiet_since + wake_timeout_ + idle_after_;
+    if (observed_.now < due) plan_.WakeAt(due);
+    return observed_.now >= due;
   }
 
   Decision Decide() {
@@ -209,9 +223,9 @@ class SleepPass {
       *memory_ = {};
       return Waking();
     }
-    // Pods that never become ready must not run for ever.
-    const bool due = complete_ ? HasLasted(State::kRunning, idle_after_)
-                               : HasLasted(State::kStarting, wake_timeout_ + idle_after_);
+    bool due = complete_ ? HasLasted(State::kRunning, idle_after_)
+                         : HasLasted(State::kStarting, wake_timeout_ + idle_after_);
+    due |= HasBeenQuietForLong();
     if (due && !busy_ && observed_.node_problem.empty()) {
       if (absl::c_all_of(observed_.services, [](const SleepObserved::Service& service) {
             return service.confirmed &&
@@ -258,6 +272,12 @@ class SleepPass {
       corev1::Pod& pod = state.pods.emplace_back();
       *pod.mutable_metadata() = from.metadata();
       *pod.mutable_spec() = from.spec();
+      if (&workload->resource() != &api::ResourceOf<appsv1::StatefulSet>()) continue;
+      const int32_t first = workload->As<appsv1::StatefulSet>().spec().ordinals().start();
+      auto& labels = *pod.mutable_metadata()->mutable_labels();
+      labels["statefulset.kubernetes.io/pod-name"] =
+          absl::StrCat(workload->meta().name(), "-", first);
+      labels["apps.kubernetes.io/pod-index"] = absl::StrCat(first);
     }
     return state.Encode();
   }

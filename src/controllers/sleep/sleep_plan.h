@@ -34,6 +34,9 @@ struct SleepMemory {
   enum class State : uint8_t { kUnknown, kStarting, kRunning, kAsleep };
   State state = State::kUnknown;
   absl::Time since;
+  // Since when there has been neither a connection nor a change of the workloads' specs.
+  absl::Time quiet_since = absl::InfiniteFuture();
+  int64_t generations = 0;
 };
 
 // Returns why a Service with an idle time cannot sleep, or the empty string.

@@ -68,10 +68,9 @@ void EndpointChoice::Choose(const Route& route, const Request& request, Rng* rng
     if (!cookie_value_.empty() && FollowCookie(route)) return;
   }
   const Canary* const canary = route.canary.get();
-  const bool to_canary =
-      canary != nullptr &&
-      (!canary->backend->endpoints.empty() || canary->backend->gate != nullptr) &&
-      GoesToCanary(canary->rule, request.head.fields, rng);
+  const bool to_canary = canary != nullptr &&
+                         (!canary->backend->endpoints.empty() || canary->backend->wakes) &&
+                         GoesToCanary(canary->rule, request.head.fields, rng);
   group_ = to_canary ? canary->backend : route.backend;
   const std::vector<Endpoint>& endpoints = group_->endpoints;
   if (endpoints.size() <= 1) return;

@@ -93,6 +93,7 @@ absl::StatusOr<std::shared_ptr<const EndpointGroup>> PolicyResolver::Group(
     if (inputs_->gate_of && api::HasIdleTime(found->second->meta())) {
       group->gate = inputs_->gate_of(service);
       group->port_name = port->name();
+      group->wakes = api::HoldsConnections(api::SleepPhaseOf(found->second->As<corev1::Service>()));
     }
   }
   return std::shared_ptr<const EndpointGroup>(group);

@@ -50,6 +50,7 @@ struct EndpointGroup {
   // For a Service with an idle time. Requests then take their endpoints from an EndpointWait.
   std::shared_ptr<ServiceGate> gate;
   std::string port_name;
+  bool wakes = false;  // A request would wait for an endpoint instead of failing.
 };
 
 struct RouteLimits {

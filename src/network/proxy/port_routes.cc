@@ -87,10 +87,12 @@ PortEndpoints EndpointsOfPort(const corev1::ServicePort& port,
   return out;
 }
 
-void ApplySleepRouting(SleepRouting sleep, int port_index, const NodeLayout& node,
+void ApplySleepRouting(const SleepRouting& sleep, int port_index, const NodeLayout& node,
                        PortEndpoints* endpoints) {
   for (Balancing* balancing : {&endpoints->cluster, &endpoints->local}) {
-    if (sleep.held) *balancing = {.backends = {{node.router(), kWakePort}}, .held = true};
+    if (sleep.held_ports.contains(port_index)) {
+      *balancing = {.backends = {{node.router(), kWakePort}}, .held = true};
+    }
     balancing->sleeper = sleep.sleeper;
     balancing->port_index = static_cast<uint16_t>(port_index);
   }
@@ -221,7 +223,7 @@ bool Balancing::Has(const Backend& backend) const {
 std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
                                        const std::vector<api::ObjectPtr>& slices,
                                        const std::optional<Backend>& builtin,
-                                       const NodeLayout& node, SleepRouting sleep) {
+                                       const NodeLayout& node, const SleepRouting& sleep) {
   const corev1::ServiceSpec& spec = service.spec();
   const std::optional<Ip> cluster_ip = ClusterIpInFamily(spec, node);
   std::vector<PortRoute> routes;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -73,8 +74,8 @@ struct PortRoute {
 bool IsPodOrServiceAddress(const Ip& address, const NodeLayout& node);
 
 struct SleepRouting {
-  uint32_t sleeper = 0;  // As in Balancing; 0 for other Services.
-  bool held = false;
+  uint32_t sleeper = 0;           // As in Balancing; 0 for other Services.
+  std::set<int> held_ports = {};  // The indexes of the ports that lead to the wake listener.
 };
 
 // `slices` are the Service's EndpointSlices. If `builtin` is set, it is the only endpoint, whatever
@@ -82,7 +83,7 @@ struct SleepRouting {
 std::vector<PortRoute> RoutesOfService(const corev1::Service& service,
                                        const std::vector<api::ObjectPtr>& slices,
                                        const std::optional<Backend>& builtin,
-                                       const NodeLayout& node, SleepRouting sleep = {});
+                                       const NodeLayout& node, const SleepRouting& sleep = {});
 
 // The routes of a healthCheckNodePort, which `server` answers.
 std::vector<PortRoute> RoutesOfHealthCheck(uint16_t port, Backend server, const NodeLayout& node);

@@ -160,7 +160,7 @@ void ServiceProxy::SyncService(const std::string& key) {
       service != nullptr && found != slices_of_service_.end()) {
     for (const std::string& slice : found->second) slices.push_back(slices_.Get(slice));
   }
-  const Steering steering = steer_ ? steer_(key, service, &slices) : Steering();
+  Steering steering = steer_ ? steer_(key, service, &slices) : Steering();
   if (steering.retry) dirty_services_.insert(key);
   const std::string owner = "services/" + key;
   for (Family& family : families_) {
@@ -170,8 +170,9 @@ void ServiceProxy::SyncService(const std::string& key) {
       if (const auto found = family.builtin.find(key); found != family.builtin.end()) {
         builtin = found->second;
       }
-      routes = RoutesOfService(service->As<corev1::Service>(), slices, builtin, family.layout,
-                               {steering.sleeper, steering.held.contains(family.layout.family())});
+      routes = RoutesOfService(
+          service->As<corev1::Service>(), slices, builtin, family.layout,
+          {steering.sleeper, std::move(steering.held_ports[family.layout.family()])});
     }
     if (extend_) {
       for (PortRoute& route : extend_(key, service, slices, family.layout)) {

@@ -37,9 +37,9 @@ class ServiceProxy {
   void SetExtension(Extension extend) { extend_ = std::move(extend); }
   // `steer` is called with every changed Service, null if it is gone. It may remove slices.
   struct Steering {
-    uint32_t sleeper = 0;          // As in Balancing.
-    std::set<IpFamily> held = {};  // The families in which the wake listener gets the traffic.
-    bool retry = false;            // Asks for another call after a while.
+    uint32_t sleeper = 0;                               // As in Balancing.
+    std::map<IpFamily, std::set<int>> held_ports = {};  // As in SleepRouting.
+    bool retry = false;                                 // Asks for another call after a while.
   };
   using Steer = std::function<Steering(const std::string& key, const api::ObjectPtr& service,
                                        std::vector<api::ObjectPtr>* slices)>;

@@ -30,9 +30,10 @@ absl::StatusOr<std::vector<ActivityMeter::Recent>> ActivityMeter::RecentFrontend
   return recent;
 }
 
-absl::StatusOr<std::vector<ActivityMeter::Open>> ActivityMeter::OpenConnections(
-    absl::Duration now) {
-  SKIFF_ASSIGN_OR_RETURN(const auto flows, ListMarkedFlows(socket_, family_, kCountedMark));
+absl::StatusOr<std::vector<ActivityMeter::Open>> ActivityMeter::OpenConnections(absl::Duration now,
+                                                                                bool unmarked_too) {
+  SKIFF_ASSIGN_OR_RETURN(const auto flows,
+                         ListMarkedFlows(socket_, family_, unmarked_too ? 0 : kCountedMark));
   const std::map<uint32_t, UdpUse> before = std::exchange(udp_, {});
   std::vector<Open> open;
   for (const TrackedFlow& flow : flows) {

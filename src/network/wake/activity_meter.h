@@ -31,8 +31,8 @@ class ActivityMeter {
 
   absl::StatusOr<std::vector<Recent>> RecentFrontends() const;
   // Takes 10 ms or more. A UDP flow is open while its datagrams are about two seconds apart at
-  // most. `now` is monotonic.
-  absl::StatusOr<std::vector<Open>> OpenConnections(absl::Duration now);
+  // most. `now` is monotonic. Connections from before a Service had an idle time are unmarked.
+  absl::StatusOr<std::vector<Open>> OpenConnections(absl::Duration now, bool unmarked_too);
 
  private:
   struct UdpUse {

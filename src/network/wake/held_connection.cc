@@ -1,5 +1,6 @@
 #include "network/wake/held_connection.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <utility>
@@ -23,6 +24,11 @@ absl::Status HeldConnection::Connect(UniqueFd server) {
   stage_ = Stage::kConnecting;
   SetTimer(kHeldConnectTimeout, Stage::kWaiting);
   return absl::OkStatus();
+}
+
+bool HeldConnection::ClientHasClosed() const {
+  pollfd client{waiting_client_.get(), POLLRDHUP, 0};
+  return poll(&client, 1, 0) > 0;
 }
 
 void HeldConnection::SetTimer(absl::Duration delay, Stage then) {

@@ -35,6 +35,8 @@ class HeldConnection {
 
   // `server` is connecting. Call it in the stage kWaiting.
   absl::Status Connect(UniqueFd server);
+  // Whether a waiting client has closed at least its sending side.
+  bool ClientHasClosed() const;
   Stage stage() const { return stage_; }
 
  private:

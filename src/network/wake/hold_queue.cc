@@ -47,17 +47,14 @@ void HoldQueue::DropWaiting() {
 
 void HoldQueue::Remove(Entries::iterator entry) {
   used_ |= entry->allowed;
-  --context_->entries;
+  if (entry->connection != nullptr) --context_->connections;
   context_->datagram_bytes -= entry->datagram.size();
   (entry->relayed ? relayed_ : waiting_).erase(entry);
 }
 
 bool HoldQueue::TakeActivity() {
-  const auto is_relaying = [](const Entry& entry) {
-    return entry.connection->stage() == HeldConnection::Stage::kRelaying;
-  };
-  return std::exchange(used_, false) || std::ranges::any_of(waiting_, &Entry::allowed) ||
-         std::ranges::any_of(relayed_, is_relaying);
+  return std::exchange(used_, false) || !relayed_.empty() ||
+         std::ranges::any_of(waiting_, &Entry::allowed);
 }
 
 const NodeLayout& HoldQueue::LayoutOf(const Entry& entry) const {
@@ -103,19 +100,29 @@ bool HoldQueue::HasRoomFor(const Entry& entry) const {
   const bool is_datagram = entry.connection == nullptr;
   const auto alike = std::ranges::count_if(
       waiting_, [&](const Entry& other) { return (other.connection == nullptr) == is_datagram; });
-  return alike <= service_->settings.max_held && context_->entries <= MostHeldOnNode() &&
-         context_->datagram_bytes <= kMostHeldDatagramBytes;
+  if (alike > service_->settings.max_held) return false;
+  if (is_datagram) return context_->datagram_bytes <= kMostHeldDatagramBytes;
+  // One Service gets half of the node's connections at most.
+  const size_t most = MostHeldOnNode();
+  return context_->connections <= most && static_cast<size_t>(alike) + relayed_.size() <= most / 2;
 }
 
 void HoldQueue::Add(const corev1::ServicePort& port, const FlowTuple& flow, UniqueFd socket,
                     std::string datagram) {
-  ++context_->entries;
+  if (socket.valid()) ++context_->connections;
   context_->datagram_bytes += datagram.size();
   const auto entry =
       waiting_.insert(waiting_.end(), Entry{port, flow, nullptr, std::move(datagram), Now()});
   if (socket.valid()) {
     entry->connection = std::make_unique<HeldConnection>(
         std::move(socket), context_->loop, &context_->pipes, [this, entry] { OnStage(entry); });
+  }
+  if (entry->connection != nullptr && !HasRoomFor(*entry)) {
+    // A client that has closed has most likely given up, so it gives way to one that still waits.
+    const auto gone = std::find_if(waiting_.begin(), entry, [](const Entry& other) {
+      return other.connection != nullptr && other.connection->ClientHasClosed();
+    });
+    if (gone != entry) Remove(gone);
   }
   if (HasRoomFor(*entry)) return Step(entry);
   if (MayWake(*entry) == PolicyVerdict::kAllowed) signal_(Signal::kFull);

@@ -28,7 +28,7 @@ struct HoldContext {
   std::function<void(const Ip& client, const Frontend&, const Backend&)> remember;
   std::map<IpFamily, std::unique_ptr<WakeListener>> listeners = {};
   PipePool pipes = {};
-  size_t entries = 0;
+  size_t connections = 0;
   size_t datagram_bytes = 0;
 };
 

@@ -47,12 +47,6 @@ std::vector<Backend> Sleeper::Backends(const corev1::ServicePort& port, const No
   return {found.begin(), found.end()};
 }
 
-bool Sleeper::HasBackends(const NodeLayout& node) const {
-  return std::ranges::any_of(spec().ports(), [&](const corev1::ServicePort& port) {
-    return !Backends(port, node, /*only_local=*/false).empty();
-  });
-}
-
 bool Sleeper::HasEndpointAt(const Ip& address) const {
   return std::ranges::any_of(slices, [&](const api::ObjectPtr& slice) {
     return std::ranges::any_of(

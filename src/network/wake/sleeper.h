@@ -19,7 +19,6 @@ struct Sleeper {
   // Returns the ready endpoints of a port that do not terminate.
   std::vector<Backend> Backends(const corev1::ServicePort& port, const NodeLayout& node,
                                 bool only_local) const;
-  bool HasBackends(const NodeLayout& node) const;
   // Whether the address is that of an endpoint in any state.
   bool HasEndpointAt(const Ip& address) const;
 

@@ -90,7 +90,11 @@ ServiceProxy::Steering Waker::Steer(const std::string& key, const api::ObjectPtr
   *slices = record.service.slices;
   ServiceProxy::Steering steering{.sleeper = record.number};
   for (const NodeLayout& layout : context_.node->layouts()) {
-    if (!record.service.HasBackends(layout)) steering.held.insert(layout.family());
+    const auto& ports = record.service.spec().ports();
+    for (int index = 0; index < ports.size(); ++index) {
+      if (!record.service.Backends(ports[index], layout, /*only_local=*/false).empty()) continue;
+      steering.held_ports[layout.family()].insert(index);
+    }
   }
   return steering;
 }
@@ -271,8 +275,10 @@ absl::Status Waker::ReadKernel(const std::vector<Record*>& due, std::set<const R
       })) {
     return absl::OkStatus();
   }
+  const bool confirms = std::ranges::any_of(
+      due, [](const Record* record) { return record->service.phase == SleepPhase::kIdle; });
   for (ActivityMeter& meter : meters_) {
-    SKIFF_ASSIGN_OR_RETURN(const auto connections, meter.OpenConnections(Now()));
+    SKIFF_ASSIGN_OR_RETURN(const auto connections, meter.OpenConnections(Now(), confirms));
     for (const auto& [frontend, backend] : connections) {
       const Record* const record = RecordAt(frontend);
       if (record == nullptr || open->contains(record)) continue;
