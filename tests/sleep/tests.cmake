@@ -1,5 +1,5 @@
 # Services that sleep and wake, with real pods in network namespaces. Needs root.
-skiff_script_tests(sleep SKIP_RETURN_CODE 77)
+skiff_script_tests(sleep SKIP_RETURN_CODE 77 TIMEOUT 400)
 
 # The two-machine test with 500 cycles for each protocol instead of a few: `ninja sleep_cycles`.
 add_custom_target(sleep_cycles DEPENDS skiff USES_TERMINAL
