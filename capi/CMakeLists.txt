@@ -10,13 +10,8 @@ skiff_unity(skiff_capi)
 
 # The modules that define a symbol of exports.map.
 set(exporting skiff_capi skiff_cluster skiff_operations skiff_server skiff_worker skiff_sdk)
-set(rooms ${exporting} skiff_harness skiff_extensions skiff_images skiff_datadir
-  skiff_options
-  skiff_loops skiff_node skiff_blobs skiff_apiserver skiff_controllers skiff_scheduler
-  skiff_egress
-  skiff_network skiff_dns skiff_ingress skiff_runtime skiff_store skiff_streaming skiff_client
-  skiff_raft skiff_grpc skiff_config skiff_http skiff_cel skiff_api skiff_pch
-  skiff_dashboard skiff_proto skiff_base skiff_head_bytes)
+get_property(modules GLOBAL PROPERTY SKIFF_MODULES)
+set(rooms skiff_capi ${modules} skiff_pch skiff_proto skiff_head_bytes)
 
 add_library(libskiff SHARED ${CMAKE_CURRENT_SOURCE_DIR}/../src/api/proto/pch.cc)
 set_target_properties(libskiff PROPERTIES OUTPUT_NAME skiff VERSION ${PROJECT_VERSION} SOVERSION 0)
