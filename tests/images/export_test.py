@@ -121,7 +121,8 @@ class Commands(unittest.TestCase):
             "image", "build", "-t", "built:v1", "-f", context / "Other", "--target", "first",
             "--build-arg", "WORD=given", context))
         self.assertEqual(self.shows("built", "built:v1", "echo $WORD"), "given\n")
-        self.assertIn("failed", self.target.run("image", "build", "-t", "no", context, code=1))
+        self.assertIn("the build context has no Dockerfile",
+                      self.target.run("image", "build", "-t", "no", context, code=1))
 
 
 if __name__ == "__main__":
