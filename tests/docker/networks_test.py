@@ -2,6 +2,7 @@
 
 import json
 import os
+import time
 
 from support import eventually
 from support.docker_engine import IMAGE, EngineTest, main
@@ -146,7 +147,7 @@ class Networks(EngineTest):
         pruned = self.docker("network", "prune", "-f", "--filter=label=kind=a")
         self.assertEqual(pruned.splitlines()[1:], [unused])
         self.assertIn(f"network {unused} not found", self.fails("start", stopped))
-        events = self.docker("events", "--since=1", "--until=0s", "--format=json",
+        events = self.docker("events", "--since=1", f"--until={time.time()}", "--format=json",
                              f"--filter=network={unused}", "--filter=type=network")
         self.assertEqual([json.loads(line)["Action"] for line in events.splitlines()],
                          ["create", "destroy"])
