@@ -60,7 +60,8 @@ class Case(unittest.TestCase):
 
     def assert_runs(self, *names):
         for name in names:
-            eventually(lambda name=name, before=self.count(name): self.count(name) > before, True)
+            before = self.count(name)
+            eventually(lambda name=name, before=before: self.count(name) > before, True)
 
     def assert_frozen(self, *names):
         before = [self.count(name) for name in names]
