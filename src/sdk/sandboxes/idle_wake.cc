@@ -8,6 +8,7 @@
 #include "sdk/sandboxes/sandbox_control.h"
 #include "sdk/sandboxes/sandbox_pause.h"
 #include "sdk/sandboxes/sandbox_stop.h"
+#include "sdk/sandboxes/stopped_pod.h"
 #include "sdk/waits/operation.h"
 
 namespace skiff::sdk {
@@ -26,7 +27,10 @@ absl::StatusOr<bool> StepTowardRunning(Cluster& cluster, SandboxLink& link, cons
   const absl::Status state = StateOfSandbox(pod);
   if (IsHeldByUser(pod)) return state.ok() ? SandboxPaused() : state;
   if (IsStoppedSandbox(pod) || absl::IsUnavailable(state)) {
-    SKIFF_ASSIGN_OR_RETURN(pod, ResumeSandbox(cluster, ref, id, kLongestIdleWake));
+    absl::StatusOr<corev1::Pod> resumed = ResumeSandbox(cluster, ref, id, kLongestIdleWake);
+    // A client that is slower than the idle timeout finds the sandbox stopped again.
+    if (HasStoppedGate(pod) && resumed.status() == state) return true;
+    SKIFF_ASSIGN_OR_RETURN(pod, std::move(resumed));
   } else if (!state.ok()) {
     return state;
   }

@@ -106,6 +106,9 @@ int open_container_directory(const struct session_place* place);
 /* Says whether this process serves a client, which keeps the sandbox from being idle. */
 void set_has_client(const struct session_place* place, int has_client);
 int is_paused(const struct session_place* place);
+/* Returns a descriptor whose flock(2) keeps new sessions waiting, or -1 unless the sandbox is
+ * paused and has no other client. */
+int lock_out_clients_if_paused(const struct session_place* place);
 /* Sends kFailurePaused and returns 1 if the sandbox is paused. */
 int refuse_if_paused(const struct session_place* place);
 /* Serves the request "awake". Returns only after kFrameOk. */

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -208,11 +209,11 @@ void halt_sandbox(const struct session_place* place, int only_if_paused) {
   signal(SIGCHLD, SIG_DFL);
   signal(SIGPIPE, SIG_IGN);
   int timer = open_lifetime_timer(place);
+  int lockout = only_if_paused ? lock_out_clients_if_paused(place) : -1;
+  if (only_if_paused && lockout < 0) _exit(send_failure(ECANCELED, "it is in use", 0) != 0);
   int locks = announce(place, kHalts);
   if (locks < 0) end_session("lock the container's directory");
-  if (only_if_paused && !is_paused(place)) {
-    _exit(send_failure(ECANCELED, "it has been resumed", 0) != 0);
-  }
+  if (lockout >= 0) flock(lockout, LOCK_UN); /* Closing it would drop the announcement too. */
   if (setns(openat(kInside, "ns/pid", O_RDONLY | O_CLOEXEC), CLONE_NEWPID) != 0) {
     end_session("enter the PID namespace");
   }

@@ -42,8 +42,15 @@ int refuse_if_paused(const struct session_place* place) {
   return 1;
 }
 
-/* A halt for being idle announces itself and then checks for the pause, so the order here is the
- * opposite. */
+int lock_out_clients_if_paused(const struct session_place* place) {
+  set_has_client(place, 0);
+  int directory = open_container_directory(place);
+  if (flock(directory, LOCK_EX | LOCK_NB) == 0 && is_paused(place)) return directory;
+  close(directory);
+  return -1;
+}
+
+/* A halt for being idle cannot begin while this session lasts. */
 void confirm_awake(const struct session_place* place) {
   if (refuse_if_paused(place)) _exit(0);
   if (is_halted(place, -1)) _exit(send_failure(kFailureHalted, "it is being stopped", 0) != 0);
