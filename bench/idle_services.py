@@ -95,6 +95,12 @@ def connections_per_second(address: str, seconds: int) -> float:
     return float(found[1])
 
 
+def forget_closed_connections() -> None:
+    """In this thread's network namespace. Otherwise the ports run out within seconds."""
+    for name in "ipv4/tcp_max_tw_buckets", "netfilter/nf_conntrack_tcp_timeout_time_wait":
+        Path("/proc/sys/net", name).write_text("0")
+
+
 def report_awake(cluster: Cluster, rounds: int, seconds: int) -> None:
     """Both Services lead to one nginx, which runs in the pod's network namespace."""
     app = App(cluster, "awake", notes={"idle-after": "10m"})
@@ -102,7 +108,12 @@ def report_awake(cluster: Cluster, rounds: int, seconds: int) -> None:
     plain = cluster.service("plain", {"app": app.name})["clusterIP"]
     pod = Pod(app.name, eventually(lambda: pid_with(app.marker)), "")
     with contextlib.ExitStack() as stack:
+        forget_closed_connections()
+        for node in Path("/run").glob("skiff*.netns"):
+            run("nsenter", f"--net={node}", "sysctl", "--quiet",
+                "net.netfilter.nf_conntrack_tcp_timeout_time_wait=0")
         with pod.entered():
+            forget_closed_connections()
             start_nginx(stack, "backend", 1, "server { listen 8080; return 200 ok; }")
         eventually(lambda: app.workload()["status"].get("readyReplicas"))
         for address in app.ip, plain:
