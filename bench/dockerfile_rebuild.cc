@@ -13,13 +13,7 @@ absl::StatusOr<Result> DockerfileRebuild(const Options& options) {
        "/usr/bin/python3", "-B", absl::StrCat(SKIFF_SOURCE_DIR, "/bench/dockerfile_rebuild.py"),
        absl::StrCat(SKIFF_BINARY_DIR, "/skiff"), absl::StrCat(options.rounds)},
       scratch);
-  Result result;
-  result.figures = run.Values("skiff ");
-  result.peer_name = "buildah";
-  result.peer = run.Values("peer ");
-  result.ratio = run.Values("")["ratio"];
-  if (result.ratio == 0) return run.Failure();
-  return result;
+  return run.Comparison("buildah");
 }
 
 }  // namespace skiff::bench

@@ -21,13 +21,7 @@ absl::StatusOr<Result> MeasureEgress(const char* name, const Options& options) {
        absl::StrCat(SKIFF_SOURCE_DIR, "/bench/egress.py"), name, scratch.path(),
        absl::StrCat(options.rounds), absl::StrCat(options.mib.value_or(kDownloadMib))},
       scratch);
-  Result result;
-  result.figures = run.Values("skiff ");
-  result.peer_name = "network=True";
-  result.peer = run.Values("peer ");
-  result.ratio = run.Values("")["ratio"];
-  if (result.ratio == 0) return run.Failure();
-  return result;
+  return run.Comparison("network=True");
 }
 
 }  // namespace

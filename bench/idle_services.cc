@@ -25,13 +25,7 @@ absl::StatusOr<Result> MeasureIdleServices(const char* name, const char* peer, i
        absl::StrCat(SKIFF_SOURCE_DIR, "/bench/idle_services.py"), name, scratch.path(),
        absl::StrCat(number), absl::StrCat(std::max(1, static_cast<int>(options.seconds)))},
       scratch);
-  Result result;
-  result.figures = run.Values("skiff ");
-  result.peer_name = peer;
-  result.peer = run.Values("peer ");
-  result.ratio = run.Values("")["ratio"];
-  if (result.figures.empty() || (*peer != '\0' && result.ratio == 0)) return run.Failure();
-  return result;
+  return run.Comparison(peer);
 }
 
 }  // namespace

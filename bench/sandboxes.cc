@@ -21,13 +21,7 @@ absl::StatusOr<Result> MeasureSandboxes(const char* name, const char* peer, int 
                        "/usr/bin/python3", "-B", absl::StrCat(SKIFF_SOURCE_DIR, "/bench/", script),
                        name, scratch.path(), absl::StrCat(rounds)},
                       scratch);
-  Result result;
-  result.figures = run.Values("skiff ");
-  result.peer_name = peer;
-  result.peer = run.Values("peer ");
-  result.ratio = run.Values("")["ratio"];
-  if (result.figures.empty() || (*peer != '\0' && result.ratio == 0)) return run.Failure();
-  return result;
+  return run.Comparison(peer);
 }
 
 }  // namespace

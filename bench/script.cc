@@ -38,6 +38,16 @@ absl::StatusOr<Result> ScriptRun::Figures() const {
   return result;
 }
 
+absl::StatusOr<Result> ScriptRun::Comparison(const std::string& peer) const {
+  Result result;
+  result.figures = Values("skiff ");
+  result.peer_name = peer;
+  result.peer = Values("peer ");
+  result.ratio = Values("")["ratio"];
+  if (result.figures.empty() || (!peer.empty() && result.ratio == 0)) return Failure();
+  return result;
+}
+
 absl::Status ScriptRun::Failure() const {
   return absl::InternalError(absl::StrCat(name_, " failed:\n", absl::StrJoin(lines_, "\n")));
 }

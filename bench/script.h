@@ -20,6 +20,9 @@ class ScriptRun {
   std::map<std::string, double> Values(absl::string_view prefix) const;
   // Returns the lines "NAME VALUE" as figures, or Failure() if there is none.
   absl::StatusOr<Result> Figures() const;
+  // Returns the lines "skiff NAME VALUE", "peer NAME VALUE" and "ratio VALUE". Failure() if Skiff
+  // has no figure, or if `peer` is not empty and there is no ratio.
+  absl::StatusOr<Result> Comparison(const std::string& peer) const;
   // Returns an error that quotes the output.
   absl::Status Failure() const;
 
