@@ -38,6 +38,7 @@ EXPAND_ONLY_PREDEF = YES
 PREDEFINED = SKIFF_API= SKIFF_EXPORT=
 EXPAND_AS_DEFINED = SKIFF_CODES SKIFF_CODE_ENUM
 """
+_SECTION = re.compile(r"^(?=/\* ---- )", re.MULTILINE)
 _LINK = re.compile(r"\]\(([^):#]+)(#[^)]*)?\)")
 
 
@@ -45,6 +46,30 @@ def run_doxygen(headers: Path, output: Path) -> None:
     settings = DOXYFILE.format(input=headers, output=output, python=sys.executable,
                                filter=HERE / "doxygen_filter.py")
     subprocess.run(["doxygen", "-"], input=settings, text=True, check=True)
+
+
+def c_reference(sections: Path) -> str:
+    """Writes each section of skiff.h to a file in `sections`, and returns a chapter for each."""
+    sections.mkdir(parents=True)
+    text = ""
+    for number, section in enumerate(_SECTION.split((ROOT / "capi/skiff.h").read_text())):
+        # The include guard and the extern "C" block would span the files.
+        section = re.sub(r"^#ifdef __cplusplus\n.*\n#endif|^#.*\bSKIFF_H\b.*", "", section,
+                         flags=re.MULTILINE)
+        name = f"{number:02}_skiff.h"
+        (sections / name).write_text(section)
+        found = re.match(r"/\* ---- (.*?)(?: ----|:| \()", section)
+        title = found[1][0].upper() + found[1][1:] if found else "Rules and error codes"
+        text += f"\n## {title}\n\n```{{doxygenfile}} {name}\n:project: c\n```\n"
+    return text
+
+
+def cpp_reference() -> str:
+    """Returns a chapter for each public header."""
+    text = "\nAll names are in the namespace `skiff`.\n\n```{cpp:namespace} skiff\n```\n"
+    for header in sorted((ROOT / "include/skiff").glob("*.h")):
+        text += f"\n## {header.name}\n\n```{{doxygenfile}} {header.name}\n:project: cpp\n```\n"
+    return text
 
 
 def link_to_pages(page: Path) -> str:
@@ -75,7 +100,20 @@ def navigation(index: Path) -> tuple[str, set[Path]]:
     return text, listed
 
 
-def copy_sources(source: Path) -> None:
+def guide_navigation(guide: Path, listed: set[Path]) -> str:
+    """Returns a hidden table of contents with the pages in a guide's tables that are not yet in
+    `listed`, and adds them to it."""
+    entries = ""
+    rows = "".join(re.findall(r"^\|.*", guide.read_text(), flags=re.MULTILINE))
+    for target, _ in _LINK.findall(rows):
+        page = (guide.parent / target).resolve()
+        if page.suffix == ".md" and page not in listed:
+            listed.add(page)
+            entries += f"{target}\n"
+    return f"\n```{{toctree}}\n:hidden:\n{entries}```\n" if entries else ""
+
+
+def copy_sources(source: Path, references: dict[str, str]) -> None:
     for name in SOURCE_FOLDERS:
         shutil.copytree(ROOT / name, source / name, symlinks=True,
                         ignore=shutil.ignore_patterns("__pycache__", "node_modules"))
@@ -83,13 +121,15 @@ def copy_sources(source: Path) -> None:
         if file.is_file():
             shutil.copy(file, source)
     for page in (source / "docs/reference").glob("*.md"):
-        page.write_text(page.read_text() + (HERE / f"{page.stem}.myst").read_text())
+        page.write_text(page.read_text() + references[page.stem])
     index = source / "docs/README.md"
-    contents, listed = navigation(index)
+    index_contents, listed = navigation(index)
+    contents = {guide: guide_navigation(guide, listed)
+                for guide in sorted(source.glob("docs/*/README.md"))}
+    contents[index] = index_contents
     for page in sorted(source.rglob("*.md")):
-        text = link_to_pages(page)
-        page.write_text(text + contents if page == index else
-                        text if page in listed else UNLISTED + text)
+        text = link_to_pages(page) + contents.get(page, "")
+        page.write_text(text if page == index or page in listed else UNLISTED + text)
 
 
 def main() -> int:
@@ -97,8 +137,9 @@ def main() -> int:
     work, site = build / "site-work", build / "site"
     for folder in (work, site):
         shutil.rmtree(folder, ignore_errors=True)
-    copy_sources(work / "source")
-    run_doxygen(ROOT / "capi/skiff.h", work / "c")
+    copy_sources(work / "source", {"c": c_reference(work / "c-sections"), "cpp": cpp_reference(),
+                                   "python": (HERE / "python.myst").read_text()})
+    run_doxygen(work / "c-sections", work / "c")
     run_doxygen(ROOT / "include/skiff", work / "cpp")
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "bindings/python"),
                    "SKIFF_LIBRARY": str(build / "libskiff.so"), "SKIFF_SITE_WORK": str(work)}

@@ -35,17 +35,21 @@ def _paragraphs(comment: str) -> str:
 def _mark(found: re.Match[str]) -> str:
     if found.lastgroup is None:
         return found[0]
-    if "----" in found[0]:  # A section's title.
-        title, _, prose = found[0].partition("\n")
+    if "----" in found[0]:  # A section's title, which becomes a heading of the page.
+        prose = found[0].partition("\n")[2]
         if not re.search(r"\w", prose):
             return ""
-        return f"/** @file\n<b>{title.strip(' /*-').capitalize()}.</b>\n{_paragraphs(prose)}*/"
+        return f"/** @file\n{_paragraphs(prose)}*/"
     opening = "/** @file\n" if found.start() == 0 else "/**< " if found["after"] else "/**\n"
     return f"{opening}{_paragraphs(found[0])}*/"
 
 
 def main() -> None:
-    header = re.sub(r"}  // namespace.*", "}", Path(sys.argv[1]).read_text())
+    # Breathe would declare the namespace once for each header, so the page declares it instead.
+    header = re.sub(r"^(namespace skiff {|}  // namespace skiff)$|(?<=^namespace )skiff::", "",
+                    Path(sys.argv[1]).read_text(), flags=re.MULTILINE)
+    header = re.sub(r"}  // namespace.*", "}", header)
+    header = re.sub(r"^ private:\n.*?(?=^};)", "", header, flags=re.MULTILINE | re.DOTALL)
     sys.stdout.write(_COMMENT.sub(_mark, header))
 
 
