@@ -34,6 +34,10 @@ REPORT = ("busybox ip -4 -o address >/tmp/addresses; { cat /config/a /secret/b /
           "/sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null; "
           "busybox grep -c ' /memory tmpfs' /proc/mounts; wc -l </tmp/addresses; "
           "wc -c </proc/timer_list; } >/tmp/report; busybox xargs </tmp/report >>/shared/$NAME")
+# Prints how the container is confined.
+CONFINEMENT = ("exec >/shared/$NAME; busybox ls /dev; "
+               "busybox awk '{ print $2, $3, substr($4, 1, 2) }' /proc/mounts; "
+               "busybox grep -E '^(Cap|Seccomp|NoNewPrivs|[UG]id:)' /proc/self/status")
 REPORTED = f"config secret config {MEMORY_LIMIT} 1 2 0"
 
 
@@ -211,6 +215,33 @@ class FaultInjection(InjectionCase):
             rounds_without_progress += len(policy.left) == before
         self.assertEqual(policy.left, {})
         print(f"failed each of {len(counts)} different calls")
+
+    def confinement(self, policy, privileged):
+        """Returns what CONFINEMENT prints under `policy`, or None after a StartError."""
+        name = f"confined-{next(self.numbers)}"
+        with self.faults(policy):
+            self.create(name, CONFINEMENT, {"env": [{"name": "NAME", "value": name}],
+                                            "securityContext": {"privileged": privileged}})
+            started = self.result(name)["reason"] != "StartError"
+        self.delete(name)
+        return (self.shared / name).read_text().splitlines() if started else None
+
+    def test_a_failed_look_at_a_path_does_not_change_the_container(self):
+        """Among other faults, a container seldom starts, which would hide such a change."""
+        for privileged in False, True:
+            calls = []
+            expected = self.confinement(calls.append, privileged)
+            self.assertIn("null", expected)
+            looks = sorted({call for call in calls if call.caller == "shim"
+                            and call.name in ("stat", "statx", "access", "readlink", "getdents")})
+            self.assertTrue(looks)
+            for chosen in looks:
+                with self.subTest(chosen, privileged=privileged):
+                    once = [chosen]
+                    seen = self.confinement(lambda call, once=once: call in once and once.pop(),
+                                            privileged)
+                    if seen is not None:
+                        self.assertEqual(seen, expected)
 
     def test_a_resource_runs_out_and_comes_back(self):
         for error in fault_injector.PIDS, fault_injector.FILES, fault_injector.SPACE:

@@ -1,7 +1,7 @@
 # The head: a static program, carried inside the library as bytes and started from memory.
 add_executable(skiff_head clone.c guard.c head.c keep.c launcher.c log_file.c mount_list.c output.c pass.c pause.c
   pod_root.c pod_users.c record.c script.c shm.c tool.c userns.c)
-target_sources(skiff_head PRIVATE exec_error.c hooks.c input_tree.c inputs.c run_limits.c)
+target_sources(skiff_head PRIVATE exec_error.c hooks.c host_devices.c input_tree.c inputs.c run_limits.c)
 target_sources(skiff_head PRIVATE init.c session.c session_clients.c session_command.c session_files.c
   session_control.c session_io.c session_pause.c session_pool.c session_port.c session_user.c)
 set_target_properties(skiff_head PROPERTIES OUTPUT_NAME skiff-head POSITION_INDEPENDENT_CODE OFF)

@@ -117,6 +117,13 @@ _Noreturn void become_shim(const char* dir, unsigned long flags, const char* hos
 /* Replaces this process's command line, as far as the old one has space. */
 void set_command_line(const char* text, size_t size);
 
+/* Records errno and `what` as the reason why a script has failed, and returns -1 (script.c). */
+int fail_step(const char* what);
+
+/* For a step that has failed to look at an optional `path`. Returns 0 if errno says that the
+ * container cannot reach that path either, and otherwise the result of fail_step (script.c). */
+int skip_if_absent(const char* path);
+
 /* Returns 1 if `directory` is the root of a mount, and every mount below it is on a directory.
  * Returns 0 otherwise, or if the kernel cannot tell (mount_list.c). */
 int only_directories_mounted_below(int directory);

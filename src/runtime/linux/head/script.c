@@ -30,6 +30,7 @@
 #include "exec_error.h"
 #include "head.h"
 #include "hooks.h"
+#include "host_devices.h"
 #include "inputs.h"
 #include "pod_users.h"
 
@@ -60,9 +61,15 @@ static int fail(const char* what) {
   return -1;
 }
 
+int fail_step(const char* what) { return fail(what); }
+
 static int say(const char* text) {
   snprintf(problem, sizeof problem, "%s", text);
   return -1;
+}
+
+int skip_if_absent(const char* path) {
+  return errno == ENOENT || errno == ENOTDIR || errno == EACCES ? 0 : fail(path);
 }
 
 static int write_text(const char* path, const char* text) {
@@ -182,11 +189,13 @@ static int is_empty_directory(int fd) {
   DIR* entries = fdopendir(openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (entries == NULL) return 0;
   struct dirent* entry;
+  errno = 0;
   do {
     entry = readdir(entries);
   } while (entry != NULL && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+  int empty = entry == NULL && errno == 0;
   closedir(entries);
-  return entry == NULL;
+  return empty;
 }
 
 static int open_target(const char* wanted, int directory);
@@ -343,91 +352,11 @@ static int do_console(void) {
   return 0;
 }
 
-/* Mounts an entry of the host's /dev, which is open in `from`, on the same name in /dev. */
-static int bind_device(int from, const char* name) {
-  char path[PATH_MAX];
-  snprintf(path, sizeof path, "/dev/%s", name);
-  int tree =
-      (int)syscall(SYS_open_tree, from, name, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
-  if (tree < 0) return errno == ENOENT ? 0 : fail(path);
-  int moved = (int)syscall(SYS_move_mount, tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH);
-  close(tree);
-  return moved != 0 ? fail(path) : 0;
-}
-
-/* One entry of the machine's /dev, in /dev. What is open in `from` is still the machine's. */
-static int copy_device(int from, const char* name) {
-  char path[PATH_MAX];
-  char target[PATH_MAX];
-  struct stat info;
-  snprintf(path, sizeof path, "/dev/%s", name);
-  if (fstatat(from, name, &info, AT_SYMLINK_NOFOLLOW) != 0) return 0; /* Gone since. */
-  if (S_ISLNK(info.st_mode)) {
-    ssize_t n = readlinkat(from, name, target, sizeof target - 1);
-    if (n < 0) return 0;
-    target[n] = '\0';
-    return symlink(target, path) != 0 ? fail(path) : 0;
-  }
-  if (!rootless && (S_ISCHR(info.st_mode) || S_ISBLK(info.st_mode))) {
-    if (mknod(path, info.st_mode, info.st_rdev) != 0) return fail(path);
-    /* Most nodes are root's, with a mode that the umask leaves alone. */
-    if (info.st_uid == 0 && info.st_gid == getegid() && (info.st_mode & 07022) == 0) return 0;
-    if (chown(path, info.st_uid, info.st_gid) != 0) return fail(path);
-    return chmod(path, info.st_mode & 07777) != 0 ? fail(path) : 0;
-  }
-  int made = S_ISDIR(info.st_mode) ? mkdir(path, 0755) : mknod(path, S_IFREG | 0600, 0);
-  return made != 0 ? fail(path) : bind_device(from, name);
-}
-
-/* The layer is named as ".", because its path may contain the separators of mount options. */
-static int mount_overlay_on_dev(const char* layer) {
-  int before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-  int mounted = before >= 0 && chdir(layer) == 0 &&
-                mount("overlay", "/dev", "overlay", MS_NOSUID, "lowerdir=.:/dev") == 0;
-  if (before >= 0 && fchdir(before) != 0) return fail("working directory");
-  close(before);
-  return mounted;
-}
-
-/* An overlay shows neither the mounts in its layers nor their later changes. */
-static int needs_bind(int from, const struct dirent* entry, int only_directories) {
-  struct statx info;
-  if (entry->d_type != DT_CHR && entry->d_type != DT_BLK) return entry->d_type != DT_LNK;
-  return !only_directories && statx(from, entry->d_name, AT_SYMLINK_NOFOLLOW, 0, &info) == 0 &&
-         (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-}
-
-/* own-dev: a private copy of the host's /dev.
- * overlay-dev LAYER: the same as a read-only overlay with the directory LAYER on top, where the
- * kernel allows that. Device nodes and links then need no copy. */
-static int do_own_dev(const char* layer) {
-  int from = open("/dev", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (from < 0) return fail("/dev");
-  int only_directories = layer != NULL && only_directories_mounted_below(from);
-  int overlaid = layer == NULL ? 0 : mount_overlay_on_dev(layer);
-  if (overlaid < 0) return -1;
-  if (!overlaid &&
-      mount("tmpfs", "/dev", "tmpfs", MS_NOSUID | MS_STRICTATIME, "mode=755,size=4m") != 0) {
-    return fail("/dev");
-  }
-  DIR* entries = fdopendir(dup(from));
-  int result = entries == NULL ? fail("/dev") : 0;
-  struct dirent* entry;
-  while (result == 0 && (entry = readdir(entries)) != NULL) {
-    if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
-    if (overlaid && !needs_bind(from, entry, only_directories)) continue;
-    result = overlaid ? bind_device(from, entry->d_name) : copy_device(from, entry->d_name);
-  }
-  if (entries != NULL) closedir(entries);
-  close(from);
-  return result;
-}
-
 /* mask PATH: hides it, if it exists: a directory under an empty read-only tmpfs, a file under
  * /dev/null, which must still be what the step "device" made. */
 static int do_mask(char** w) {
   struct stat info;
-  if (lstat(w[0], &info) != 0) return 0;
+  if (lstat(w[0], &info) != 0) return skip_if_absent(w[0]);
   int result = S_ISDIR(info.st_mode)
                    ? mount("tmpfs", w[0], "tmpfs", MS_RDONLY | MS_NOSUID | MS_NODEV, "size=0k")
                    : mount("/dev/null", w[0], NULL, MS_BIND, NULL);
@@ -437,7 +366,7 @@ static int do_mask(char** w) {
 /* readonly PATH: as it is, but read-only, if it exists. */
 static int do_readonly(char** w) {
   struct stat info;
-  if (lstat(w[0], &info) != 0) return 0;
+  if (lstat(w[0], &info) != 0) return skip_if_absent(w[0]);
   if (mount(w[0], w[0], NULL, MS_BIND | MS_REC, NULL) != 0) return fail(w[0]);
   struct mount_attr attributes = {.attr_set = MOUNT_ATTR_RDONLY};
   if (syscall(SYS_mount_setattr, AT_FDCWD, w[0], AT_RECURSIVE, &attributes, sizeof attributes) !=
@@ -678,8 +607,8 @@ static int execute_file_system_step(const char* op, char** w, int n) {
   if (strcmp(op, "device") == 0 && n == 2) return do_device(w);
   if (strcmp(op, "node") == 0 && n == 5) return do_node(w);
   if (strcmp(op, "console") == 0 && n == 0) return do_console();
-  if (strcmp(op, "own-dev") == 0 && n == 0) return do_own_dev(NULL);
-  if (strcmp(op, "overlay-dev") == 0 && n == 1) return do_own_dev(w[0]);
+  if (strcmp(op, "own-dev") == 0 && n == 0) return copy_host_devices(NULL);
+  if (strcmp(op, "overlay-dev") == 0 && n == 1) return copy_host_devices(w[0]);
   if (strcmp(op, "try-proc") == 0 && n == 0) {
     /* Refused where parts of the host's /proc are hidden, as inside another container. */
     return mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, ""), 0;
