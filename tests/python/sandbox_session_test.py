@@ -152,6 +152,15 @@ class Embedded(Cases, unittest.TestCase):
                 self.assertEqual(session.run(code).error.name, name)
         self.assertEqual(session.run("kept").value, "1")
 
+    def test_a_write_that_a_signal_or_a_pause_interrupts_loses_nothing(self):
+        session = self.python()
+        session.run("import signal, sys; signal.signal(signal.SIGALRM, lambda *_: None)\n"
+                    "signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)")
+        for name in "stdout", "stderr":
+            with self.subTest(name):
+                done = session.run(f"print('x' * 20_000_000, file=sys.{name})", max_output=1 << 25)
+                self.assertEqual(len(getattr(done, name)), 20_000_001)
+
     def test_files_of_the_working_directory_can_be_imported_but_do_not_break_the_session(self):
         self.box.write_file("own/traceback.py", "raise RuntimeError")
         self.box.write_file("own/mine.py", "VALUE = 7")

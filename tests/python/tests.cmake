@@ -16,6 +16,7 @@ foreach(source IN LISTS python_tests)
       ENVIRONMENT "${python_environment}")
   endif()
 endforeach()
-if(NOT SKIFF_SANITIZE MATCHES "thread")  # These mostly wait for idle times.
-  set_tests_properties(python/sandbox_pause_test python/serve_test PROPERTIES TIMEOUT 300)
+if(NOT SKIFF_SANITIZE MATCHES "thread")  # These wait for idle times, or build a large image.
+  set_tests_properties(python/sandbox_pause_test python/serve_test python/sandbox_session_test
+    PROPERTIES TIMEOUT 300)
 endif()

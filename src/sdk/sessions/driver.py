@@ -41,6 +41,27 @@ class PyplotFinder:
         return spec
 
 
+class CompleteWriter(io.FileIO):
+    """An unbuffered text stream ignores a short write, which a signal or a pause causes."""
+
+    def write(self, data: Any) -> int:
+        view = memoryview(data).cast("B")
+        written = 0
+        while written < len(view):
+            written += os.write(self.fileno(), view[written:])
+        return written
+
+
+def replace_stream(name: str) -> None:
+    old = getattr(sys, name)
+    raw: Any = CompleteWriter(old.fileno(), "w", closefd=False)
+    raw.name = old.name
+    new: Any = io.TextIOWrapper(raw, old.encoding, old.errors, write_through=True)
+    new.mode = old.mode
+    setattr(sys, name, new)
+    setattr(sys, f"__{name}__", new)
+
+
 class Driver:
     def __init__(self) -> None:
         # Cells may redirect or read the standard streams, and subprocesses inherit them.
@@ -49,6 +70,8 @@ class Driver:
         empty = os.open(os.devnull, os.O_RDONLY)
         os.dup2(empty, 0)
         os.close(empty)
+        replace_stream("stdout")
+        replace_stream("stderr")
         self.process = os.getpid()
         self.mark = b""
         self.count = 0
@@ -94,13 +117,14 @@ class Driver:
         frames = error.__traceback__
         while frames is not None and frames.tb_frame.f_globals is globals():
             frames = frames.tb_next
-        last = frames
-        while last is not None and last.tb_next is not None:
-            if last.tb_next.tb_frame.f_code is self.on_interrupt.__code__:
-                with contextlib.suppress(AttributeError):  # It is read-only before Python 3.7.
-                    last.tb_next = None
-                break
-            last = last.tb_next
+        last, each = None, frames  # The last frame that is not the driver's own.
+        while each is not None:
+            if each.tb_frame.f_globals is not globals():
+                last = each
+            each = each.tb_next
+        if last is not None:
+            with contextlib.suppress(AttributeError):  # It is read-only before Python 3.7.
+                last.tb_next = None
         try:
             message = str(error)
         except BaseException:  # noqa: BLE001 - The class is the cell's own.

@@ -83,6 +83,11 @@ int call_command(struct sockaddr_un address, const char* text, int fd) {
   return -1;
 }
 
+/* With SO_RCVTIMEO, recv fails with EINTR after the process was stopped or frozen. */
+static ssize_t receive_reply(int peer, char* reply, size_t size) {
+  return TEMP_FAILURE_RETRY(recv(peer, reply, size, 0));
+}
+
 static _Noreturn void list_commands(const char* commands_dir) {
   static char entry[kMaxPayloadBytes];
   DIR* sockets = opendir(commands_dir);
@@ -91,7 +96,7 @@ static _Noreturn void list_commands(const char* commands_dir) {
     long id = atol(each->d_name);
     int peer = id > 0 ? call_command(command_address(commands_dir, "", id), "describe", -1) : -1;
     if (peer < 0) continue;
-    ssize_t size = recv(peer, entry, sizeof entry, 0);
+    ssize_t size = receive_reply(peer, entry, sizeof entry);
     if (size < 0 && errno == EAGAIN) {
       errno = ETIMEDOUT;
       end_session("list the commands");
@@ -108,7 +113,7 @@ static _Noreturn void attach_command(const char* commands_dir) {
   int peer = call_command(
       command_address(commands_dir, value_of(&request, "name"), atol(value_of(&request, "id"))),
       "attach", kClient);
-  if (peer < 0 || recv(peer, answer, sizeof answer - 1, 0) <= 0) {
+  if (peer < 0 || receive_reply(peer, answer, sizeof answer - 1) <= 0) {
     send_failure(ESRCH, "there is no such background command", 0);
   } else if (strcmp(answer, "ok") != 0) {
     send_failure(EMFILE, "too many clients are attached to the command", 0);
