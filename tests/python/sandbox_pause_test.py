@@ -192,6 +192,15 @@ class IdleTimeouts(Case):
         eventually(lambda: state_of(box), "stopped")
         self.assertRaises(skiff.SessionLostError, shell.run, "echo")
 
+    def test_an_event_says_that_several_members_in_one_process_cannot_stop_it(self):
+        with skiff.Cluster(members=3) as cluster:
+            cluster.load_image(ARCHIVE)
+            with cluster.sandbox(IMAGE, idle_timeout=1, idle_action="stop") as box:
+                box.write_file("/kept", "yes")
+                events = eventually(lambda: cluster.list("events", fields="reason=FailedIdleStop"))
+                self.assertIn("store no blobs", events[0]["message"])
+                self.assertEqual(box.exec("cat /kept").stdout, b"yes")
+
     def test_it_stops_and_the_next_call_of_any_handle_finds_its_files(self):
         box = self.sandbox(idle_timeout=1, idle_action="stop")
         box.write_file("/kept", "x")

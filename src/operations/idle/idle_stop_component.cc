@@ -25,7 +25,7 @@ absl::Status StopIdlePod(Cluster& cluster, const metav1::ObjectMeta& pod) {
 }  // namespace
 
 absl::Status IdleStopComponent::Start() {
-  if (base_.loops.virtual_time() != nullptr || plane_.single() == nullptr) return absl::OkStatus();
+  if (base_.loops.virtual_time() != nullptr) return absl::OkStatus();
   loop_ = base_.loops.front();
   pool_ = std::make_unique<ElasticPool>(kConcurrentIdleStops);
   RunOnLoop(loop_, [this] {
@@ -55,7 +55,9 @@ absl::Status IdleStopComponent::Stop(const StopRequest& /*request*/) {
 void IdleStopComponent::Consider(const api::ObjectPtr& pod) {
   if (pod == nullptr || !sdk::IsPausedForIdling(pod->As<corev1::Pod>())) return;
   const std::string& uid = pod->meta().uid();
-  if (!plane_.single()->leads() || failed_.contains(uid)) return ConsiderAllLater();
+  // A group of members in this process includes its leader.
+  const bool leads = plane_.single() == nullptr || plane_.single()->leads();
+  if (!leads || failed_.contains(uid)) return ConsiderAllLater();
   if (!stopping_.insert(uid).second) return;
   Executor::Task stop = [this, pod] {
     loop_->Post([this, pod, status = StopIdlePod(*cluster_, pod->meta())] {

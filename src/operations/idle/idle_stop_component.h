@@ -1,5 +1,5 @@
 // On the leader, stops the sandboxes whose idle action is "stop" once their kubelet has frozen
-// them. It runs only on the real clock.
+// them. It does not run on a virtual clock, whose simulated pods cannot be sandboxes.
 //
 // Threads: as Component. The informer is on the front loop, and each stop has a thread.
 #pragma once
