@@ -156,5 +156,15 @@ class Networks(EngineTest):
         self.docker("rm", stopped)
 
 
+class WithoutNetworkPolicy(EngineTest):
+    options = ("--disable", "network-policy")
+
+    def test_a_network_says_that_it_does_not_isolate(self):
+        self.assertIn("network-policy", self.fails("network", "create", "--internal", "closed"))
+        status, reply = self.engine.request("POST", "/networks/create", {"Name": "open"})
+        self.assertEqual(status, 201)
+        self.assertRegex(reply["Warning"], "do not isolate.*network-policy")
+
+
 if __name__ == "__main__":
     main("kubectl")

@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "api/add_ons.h"
 #include "api/host_limitations.h"
 #include "base/status.h"
 #include "docker/http/errors.h"
@@ -17,6 +18,26 @@ namespace {
 constexpr char kNoPodNetwork[] =
     "containers use the host's network here, so networks have no names in DNS and do not isolate; "
     "`skiff check` says what the host lacks";
+
+constexpr char kNoNetworkPolicy[] =
+    "networks do not isolate here, because the host cannot enforce NetworkPolicy; `skiff check` "
+    "says what it lacks";
+constexpr char kDisabledNetworkPolicy[] =
+    "networks do not isolate here, because the cluster runs with --disable network-policy";
+
+// Returns "" if networks isolate their containers.
+absl::StatusOr<std::string> WhyNetworksDoNotIsolate(const Context& context) {
+  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr node, GetLocalNode(context));
+  if (api::LacksFeature(*node, kPodNetworkFeature)) return kNoPodNetwork;
+  if (api::LacksFeature(*node, kNetworkPolicyFeature)) return kNoNetworkPolicy;
+  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr range,
+                         context.objects->Get({"ServiceCIDR", "", "kubernetes"}));
+  const auto& annotations = range->meta().annotations();
+  const auto add_ons = annotations.find(api::kAddOnsAnnotation);
+  const bool disabled = add_ons != annotations.end() &&
+                        api::AddOns::Decode(add_ons->second).IsDisabled(api::AddOn::kNetworkPolicy);
+  return disabled ? kDisabledNetworkPolicy : "";
+}
 
 Json DescribeMember(const Network& network, const Container& container,
                     const std::vector<IpPrefix>& subnets) {
@@ -131,13 +152,13 @@ absl::Status NetworkRoutes::Create(Exchange& exchange) {
   if (network.ipv6 && absl::c_none_of(store_.LocalSubnets(), is_v6)) {
     return Unsupported("EnableIPv6", "the cluster has no IPv6 pod range");
   }
-  SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr node, GetLocalNode(context_));
-  const bool limited = api::LacksFeature(*node, kPodNetworkFeature);
-  if (limited && network.internal) return Unsupported("Internal", kNoPodNetwork);
+  SKIFF_ASSIGN_OR_RETURN(const std::string warning, WhyNetworksDoNotIsolate(context_));
+  if (!warning.empty() && network.internal) return Unsupported("Internal", warning);
   SKIFF_ASSIGN_OR_RETURN(network, store_.Create(std::move(network)));
+  // The docker client does not print the warning of the reply.
+  if (!warning.empty()) context_.log.Warning("network %s: %s", network.name, warning);
   Publish("create", network);
-  return exchange.SendJson(
-      JsonObject({{"Id", network.id}, {"Warning", limited ? kNoPodNetwork : ""}}), 201);
+  return exchange.SendJson(JsonObject({{"Id", network.id}, {"Warning", warning}}), 201);
 }
 
 absl::Status NetworkRoutes::RemoveUnused(const Network& network) {
