@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "api/containers.h"
+#include "api/variable_references.h"
 #include "base/status.h"
 #include "client/node_features.h"
 #include "images/stream_reader.h"
@@ -29,11 +30,6 @@ constexpr size_t kKeptStepOutputBytes = 8 << 10;
 constexpr absl::Duration kStepCancellationInterval = absl::Milliseconds(200);
 constexpr absl::Duration kStepRefusalsTimeout = absl::Seconds(10);
 constexpr int kIntervalsBetweenReports = 25;
-
-// Kubernetes would expand $(NAME).
-std::string WithoutExpansion(const std::string& text) {
-  return absl::StrReplaceAll(text, {{"$", "$$"}});
-}
 
 const corev1::ContainerState& StepStateOf(const corev1::Pod& pod) {
   const corev1::ContainerStatus* const status = api::FindContainerStatus(pod, kStepContainer);
@@ -197,11 +193,13 @@ std::unique_ptr<corev1::Pod> NewStepPod(const std::string& name, const std::stri
   container->set_image(image);
   container->mutable_security_context()->set_run_as_user(0);
   container->mutable_security_context()->set_run_as_group(0);
-  for (const std::string& word : command.words) container->add_command(WithoutExpansion(word));
+  for (const std::string& word : command.words) {
+    container->add_command(api::EscapeVariableReferences(word));
+  }
   for (const auto& [key, value] : command.env) {
     corev1::EnvVar* const variable = container->add_env();
     variable->set_name(key);
-    variable->set_value(WithoutExpansion(value));
+    variable->set_value(api::EscapeVariableReferences(value));
   }
   return pod;
 }

@@ -7,10 +7,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "api/container_annotations.h"
 #include "api/on_demand.h"
+#include "api/variable_references.h"
 #include "base/status.h"
 #include "docker/containers/container_record.h"
 #include "docker/containers/host_config.h"
@@ -128,9 +128,6 @@ Json MergeConfig(Settings& body, const Json& image, const std::string& id) {
   return config;
 }
 
-// The kubelet expands $(NAME), and reads $$ as a dollar sign.
-std::string Literal(const std::string& text) { return absl::StrReplaceAll(text, {{"$", "$$"}}); }
-
 std::string PodNameOf(const ContainerRecord& record) {
   constexpr size_t kLongestStem = 40;
   std::string stem = absl::AsciiStrToLower(record.name.substr(0, kLongestStem));
@@ -144,7 +141,8 @@ void FillMainContainer(const ContainerRecord& record, corev1::Container* contain
   // By ID, so that the image stays the same when its tag moves. Other nodes copy it from a server.
   container->set_image(record.image_id);
   container->set_image_pull_policy("Never");
-  for (const std::string& word : CommandOf(record)) container->add_command(Literal(word));
+  for (const std::string& word : CommandOf(record))
+    container->add_command(api::EscapeVariableReferences(word));
   StringMap env;
   for (const std::string& entry : StringsOf(record.config, "Env")) {
     const size_t equals = entry.find('=');
@@ -153,7 +151,7 @@ void FillMainContainer(const ContainerRecord& record, corev1::Container* contain
   for (const auto& [name, value] : env) {
     corev1::EnvVar* variable = container->add_env();
     variable->set_name(name);
-    variable->set_value(Literal(value));
+    variable->set_value(api::EscapeVariableReferences(value));
   }
   if (const std::string& dir = record.config.TextOf("WorkingDir"); !dir.empty()) {
     container->set_working_dir(dir);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "api/container_annotations.h"
+#include "api/variable_references.h"
 #include "base/ip_address.h"
 #include "k8s.io/api/core/v1/generated.pb.h"
 
@@ -72,7 +73,7 @@ void AddLinkVariables(const std::string& owner_name, const std::string& alias,
       return;
     corev1::EnvVar* variable = main->add_env();
     variable->set_name(name);
-    variable->set_value(absl::StrReplaceAll(value, {{"$", "$$"}}));  // Prevents $(NAME) expansion.
+    variable->set_value(api::EscapeVariableReferences(value));
   };
   add("_NAME", absl::StrCat("/", owner_name, "/", alias));
   Settings config(linked.config);

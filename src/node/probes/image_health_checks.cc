@@ -4,9 +4,9 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "api/container_annotations.h"
 #include "api/json_value.h"
+#include "api/variable_references.h"
 #include "base/status.h"
 #include "node/containers/image_settings.h"
 
@@ -49,8 +49,7 @@ absl::StatusOr<std::optional<corev1::Probe>> ReadHealthCheck(const runtime::Imag
   for (size_t i = 1; i < test->items().size(); ++i) words.push_back(test->items()[i].text());
   corev1::Probe probe;
   for (const std::string& word : words) {
-    // The command of a probe has $(NAME) and $$ expanded.
-    probe.mutable_handler()->mutable_exec()->add_command(absl::StrReplaceAll(word, {{"$", "$$"}}));
+    probe.mutable_handler()->mutable_exec()->add_command(api::EscapeVariableReferences(word));
   }
   probe.set_period_seconds(HealthSetting(overrides->TextOf("periodSeconds"),
                                          check->TextOf("Interval"), kNanoseconds, 30));

@@ -2,9 +2,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "api/json_value.h"
 #include "api/manifest.h"
+#include "api/variable_references.h"
 #include "node/config/pod_rules.h"
 #include "sdk/pods/workload_pods.h"
 
@@ -22,9 +22,8 @@ JsonValue& ObjectMember(JsonValue& parent, absl::string_view name) {
   return member;
 }
 
-// Keeps the kubelet from expanding $(NAME) and $$.
 JsonValue LiteralWord(const std::string& text) {
-  return JsonValue::String(absl::StrReplaceAll(text, {{"$", "$$"}}));
+  return JsonValue::String(api::EscapeVariableReferences(text));
 }
 
 JsonValue ContainerOfRun(const RunOptions& options, bool simulated) {

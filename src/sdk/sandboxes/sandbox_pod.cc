@@ -4,7 +4,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "api/codec.h"
@@ -13,6 +12,7 @@
 #include "api/patch.h"
 #include "api/pod_isolation.h"
 #include "api/time.h"
+#include "api/variable_references.h"
 #include "base/pod_pause.h"
 #include "base/sandbox_changes.h"
 #include "base/sandbox_marks.h"
@@ -131,7 +131,7 @@ absl::Status SetSandboxContainer(const SandboxOptions& options, bool portable, i
   for (const auto& [name, value] : options.env) {
     corev1::EnvVar* variable = container->add_env();
     variable->set_name(name);
-    variable->set_value(absl::StrReplaceAll(value, {{"$", "$$"}}));  // Or $(NAME) is expanded.
+    variable->set_value(api::EscapeVariableReferences(value));
   }
   SetSandboxResources(options, container->mutable_resources());
   corev1::SecurityContext* security = container->mutable_security_context();

@@ -1,21 +1,16 @@
 #include "sdk/serve/serve_manifests.h"
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "api/codec.h"
 #include "api/service_sleep.h"
+#include "api/variable_references.h"
 #include "sdk/jobs/run_plan.h"
 
 namespace skiff::sdk {
 namespace {
 
 constexpr int kServedGraceSeconds = 5;
-
-// Keeps the kubelet from expanding $(NAME).
-std::string LiteralOfServe(const std::string& text) {
-  return absl::StrReplaceAll(text, {{"$", "$$"}});
-}
 
 void SetServedLabels(const ServeOptions& options, metav1::ObjectMeta* meta) {
   meta->mutable_labels()->insert(options.labels.begin(), options.labels.end());
@@ -26,11 +21,13 @@ void SetServedContainer(const ServeOptions& options, corev1::Container* containe
   container->set_name("main");
   container->set_image(options.image);
   container->set_image_pull_policy("IfNotPresent");  // Or each wake-up would ask the registry.
-  for (const std::string& word : options.command) container->add_command(LiteralOfServe(word));
+  for (const std::string& word : options.command) {
+    container->add_command(api::EscapeVariableReferences(word));
+  }
   for (const auto& [name, value] : options.env) {
     corev1::EnvVar* variable = container->add_env();
     variable->set_name(name);
-    variable->set_value(LiteralOfServe(value));
+    variable->set_value(api::EscapeVariableReferences(value));
   }
   for (const std::string& name : options.secrets) {
     container->add_env_from()->mutable_secret_ref()->mutable_local_object_reference()->set_name(
