@@ -145,7 +145,8 @@ ObjectPtr MakeWithSharedParts(MessagePtr message) {
   // Packing saves about 1 KiB, which is not worth copying a larger object.
   constexpr size_t kLargestPackedBytes = 16 << 10;
   const auto* type = message->GetDescriptor();
-  if ((type == corev1::ConfigMap::descriptor() || type == corev1::Secret::descriptor()) &&
+  if ((type == corev1::ConfigMap::descriptor() || type == corev1::Secret::descriptor() ||
+       type == corev1::Event::descriptor()) &&
       message->ByteSizeLong() <= kLargestPackedBytes) {
     return Object::MakeWithPackedCopy(std::move(message));
   }

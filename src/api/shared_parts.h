@@ -9,7 +9,7 @@
 namespace skiff::api {
 
 // Like Object::Make. Readers cannot tell the difference, and Object::Copy makes a deep copy. Small
-// ConfigMaps and Secrets, which the control plane seldom reads, get a packed copy instead.
+// ConfigMaps, Secrets and Events, which the control plane seldom reads, get a packed copy instead.
 ObjectPtr MakeWithSharedParts(MessagePtr message);
 
 }  // namespace skiff::api

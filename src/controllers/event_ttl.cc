@@ -24,7 +24,8 @@ bool IsRoutineEvent(const api::Object& object) {
 }  // namespace
 
 Plan ReconcileEvent(const api::ObjectPtr& event, absl::Time now) {
-  const auto& typed = event->As<corev1::Event>();
+  const api::ObjectPtr parsed = api::Object::Parsed(event);
+  const auto& typed = parsed->As<corev1::Event>();
   absl::Time last = api::ToAbsl(typed.metadata().creation_timestamp());
   // What lies ahead keeps nothing: whoever may write events would fill the cluster for good.
   const auto note = [&](absl::Time when) {
@@ -45,7 +46,9 @@ Plan ReconcileEvent(const api::ObjectPtr& event, absl::Time now) {
 
 bool EventLimit::Observe(const api::ObjectPtr& before, const api::ObjectPtr& now) {
   if (before != nullptr) by_age_.erase({before->revision(), before->meta().uid()});
-  if (now != nullptr && IsRoutineEvent(*now)) by_age_[{now->revision(), now->meta().uid()}] = now;
+  if (now != nullptr && IsRoutineEvent(*now)) {
+    by_age_[{now->revision(), now->meta().uid()}] = api::Object::Packed(now);
+  }
   return by_age_.size() > kMostEvents;
 }
 

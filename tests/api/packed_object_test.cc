@@ -17,11 +17,14 @@ std::unique_ptr<corev1::ConfigMap> SettingsMap() {
 
 ObjectPtr PackedSettings() { return Object::Packed(MakeWithSharedParts(SettingsMap())); }
 
-TEST_CASE("OnlySmallConfigMapsAndSecretsArePacked") {
+TEST_CASE("OnlySmallConfigMapsSecretsAndEventsArePacked") {
   CHECK(PackedSettings()->is_packed());
   auto secret = std::make_unique<corev1::Secret>();
   secret->mutable_metadata()->set_name("secret");
   CHECK(Object::Packed(MakeWithSharedParts(std::move(secret)))->is_packed());
+  auto event = std::make_unique<corev1::Event>();
+  event->mutable_metadata()->set_name("event");
+  CHECK(Object::Packed(MakeWithSharedParts(std::move(event)))->is_packed());
   auto large = SettingsMap();
   (*large->mutable_data())["more"] = std::string(20'000, 'x');
   CHECK_FALSE(Object::Packed(MakeWithSharedParts(std::move(large)))->is_packed());
