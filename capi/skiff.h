@@ -96,7 +96,7 @@ typedef struct skiff_saved skiff_saved;
 
 /* ---- version, strings, errors ---------------------------------------------------------------- */
 
-/* The version of the library, "0.1.0". Never NULL; static. Does not block. */
+/* The version of the library, such as "0.3.0". Never NULL; static. Does not block. */
 SKIFF_API const char* skiff_version(void);
 
 /* The name of a code, "NOT_FOUND"; NULL for a number that is none. Static. Does not block. */

@@ -37,7 +37,7 @@ absl::Status LocalCluster::WithParts(absl::FunctionRef<absl::Status(const OpenPa
 absl::StatusOr<std::shared_ptr<blobs::BlobStore>> LocalCluster::Blobs() {
   return ThroughGate([&]() -> absl::StatusOr<std::shared_ptr<blobs::BlobStore>> {
     if (auto store = parts_.blobs.store()) return store;
-    return absl::UnimplementedError("simulated members store no blobs");
+    return absl::UnimplementedError("several members in one process store no blobs");
   });
 }
 

@@ -166,6 +166,12 @@ class Embedded(Cases, unittest.TestCase):
         self.box.write_file("own/mine.py", "VALUE = 7")
         self.assertEqual(self.python(working_dir="own").run("import mine; mine.VALUE").value, "7")
 
+    def test_an_image_may_wrap_the_standard_streams(self):
+        self.box.write_file("/site/sitecustomize.py", "import io, sys\nsys.stdout = "
+                            "io.TextIOWrapper(sys.stdout.buffer, 'utf-16-le', write_through=True)")
+        done = self.python(env={"PYTHONPATH": "/site"}).run("print('a', end='')")
+        self.assertEqual(done.stdout, b"a\0")
+
     def test_figures_are_png_files(self):
         session = self.python()
         done = session.run("import matplotlib.pyplot as plt\nplt.plot([1, 2]); plt.show()\n"

@@ -54,6 +54,8 @@ class CompleteWriter(io.FileIO):
 
 def replace_stream(name: str) -> None:
     old = getattr(sys, name)
+    if old is not getattr(sys, f"__{name}__"):  # The image's sitecustomize has replaced it.
+        return
     raw: Any = CompleteWriter(old.fileno(), "w", closefd=False)
     raw.name = old.name
     new: Any = io.TextIOWrapper(raw, old.encoding, old.errors, write_through=True)

@@ -80,7 +80,7 @@ void BlobRoutes::Run(blobs::BlobCaller caller, std::string name_space,
   auto pass = std::make_unique<Gate::Pass>(&gate_);
   if (!pass->entered() || endpoint_ == nullptr) {
     return exchange->Send(blobs::BlobEndpoint::ResponseOf(
-        pass->entered() ? absl::UnimplementedError("simulated members store no blobs")
+        pass->entered() ? absl::UnimplementedError("several members in one process store no blobs")
                         : absl::UnavailableError("the server is stopping")));
   }
   Executor::Task work = [this, caller, name_space = std::move(name_space), exchange, loop,

@@ -149,10 +149,8 @@ static int do_mount(char** w) {
  * container can write to the volume, so that path must still be free of links. */
 static int open_source(const char* path) {
   char target[PATH_MAX] = "";
-  if (!rootless || readlink(path, target, sizeof target - 1) < 3 ||
-      strncmp(target, "///", 3) != 0) {
-    return open(path, O_PATH | O_CLOEXEC);
-  }
+  if (rootless && readlink(path, target, sizeof target - 1) < 0 && errno != EINVAL) return -1;
+  if (strncmp(target, "///", 3) != 0) return open(path, O_PATH | O_CLOEXEC);
   struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
   return (int)syscall(SYS_openat2, AT_FDCWD, target, &how, sizeof how);
 }
