@@ -46,6 +46,8 @@ def extra_packages(kind, build):
     """What a root has beyond Debian's essential packages."""
     if kind == "deb":  # Exactly what the package declares.
         return dependencies(next(build.glob("dist/*.deb")))
+    if kind in OTHER_RELEASES:  # Both the .deb and the wheel are installed there.
+        return ["ca-certificates", "e2fsprogs", "python3-venv"]
     return ["libgcc-s1"] if kind == "minimal" else ["ca-certificates", "python3-venv"]
 
 
