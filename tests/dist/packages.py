@@ -113,7 +113,15 @@ class ProgramTest(PackageTest):
             with self.subTest(source):
                 if f"sources/{source}.MISSING" in listed:
                     self.skipTest(f"the mirror lacks the source of {source}: DO NOT DISTRIBUTE")
-                self.assertRegex(listed, rf"sources/{source}/.*\.orig\.tar\.")
+                if binary := re.search(rf".*/sources/{source}/{source}-source_.*\.deb", listed):
+                    run("tar", "-C", self.scratch, "-xf", package("*-relink.tar.zst"), binary[0])
+                    deb = self.scratch / binary[0]
+                    self.assertRegex(run("dpkg-deb", "--contents", deb),
+                                     rf"(?s)/debian/patches/series.*/{source}-[\d.]+\.tar\.")
+                    self.assertIn(f"{source}={run('dpkg-deb', '--field', deb, 'Version').strip()}",
+                                  (DIST / "THIRD_PARTY_LICENSES.txt").read_text())
+                else:
+                    self.assertRegex(listed, rf"sources/{source}/.*\.orig\.tar\.")
 
     def test_the_relink_kit_takes_a_modified_library(self):
         run("sha256sum", "--check", "SHA256SUMS", cwd=DIST)

@@ -65,6 +65,8 @@ RECIPES = {
 }
 # Some mirrors lack these source packages. Another one holds a copy under the same licence.
 COPIES = {"wslay": ("aria2", "deps/wslay")}
+# These binary packages hold a source package's upstream archive, patches and build rules.
+BINARY_COPIES = {"glibc": "glibc-source"}
 
 
 class SourcePackages:
@@ -73,6 +75,7 @@ class SourcePackages:
     def __init__(self, target: Target, scratch: Path) -> None:
         self._target = target
         self._apt = PrivateApt(scratch / "apt", "deb-src")
+        self._binary_apt = PrivateApt(scratch / "apt-binary", "deb")
 
     def download(self, name: str, version: str, *, exact: bool) -> Path:
         """Returns a directory with the files of a source package.
@@ -93,6 +96,23 @@ class SourcePackages:
                 if version and not any(files.glob(f"{name}_{upstream}-*.dsc")):
                     raise DistError(f"the mirror's {name} is not version {upstream}, which the "
                                     "installed headers have; run: apt-get upgrade")
+                files.rename(target)
+        return target
+
+    def exact_source(self, name: str, version: str) -> Path:
+        """Returns a directory with the source of exactly that version, in either form."""
+        try:
+            return self.download(name, version, exact=True)
+        except DistError:
+            if name not in BINARY_COPIES:
+                raise
+        target = CACHE / f"{BINARY_COPIES[name]}_{version}_binary"
+        print(f"dist: cannot download {name}; using the package {BINARY_COPIES[name]}", flush=True)
+        if not target.exists():
+            with tempfile.TemporaryDirectory(dir=CACHE) as partial:
+                files = Path(partial, "files")
+                files.mkdir()
+                self._binary_apt.run("download", f"{BINARY_COPIES[name]}={version}", cwd=files)
                 files.rename(target)
         return target
 

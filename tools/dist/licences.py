@@ -72,7 +72,7 @@ def add_lgpl_sources(packages: dict[str, str], sources: SourcePackages, kit: Pat
         if name not in LGPL:
             continue
         try:
-            shutil.copytree(sources.download(name, version, exact=True), kit / "sources" / name)
+            shutil.copytree(sources.exact_source(name, version), kit / "sources" / name)
         except DistError as error:
             warning = (f"The relink kit lacks the source package {name}={version}, which could not "
                        "be downloaded. Before you distribute the program, upgrade the library and "
