@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import glob
 import json
 import os
 import socket
@@ -105,7 +106,7 @@ class Cluster:
 
     def has_pod(self, number: int) -> bool:
         """Finds pods by their environment, which loads the API server less than polling it."""
-        for path in Path("/proc").glob("[0-9]*/environ"):
+        for path in map(Path, glob.glob("/proc/[0-9]*/environ")):
             if path.parent.name in self.seen:
                 continue
             with contextlib.suppress(OSError):

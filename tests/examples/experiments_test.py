@@ -1,6 +1,7 @@
 """examples/experiments: a result survives SIGKILL of the database and of Skiff."""
 
 import contextlib
+import glob
 import json
 import os
 import pathlib
@@ -14,7 +15,7 @@ from support import isolate, require
 
 
 def processes_of(pod_uid):
-    for path in pathlib.Path("/proc").glob("[0-9]*/cgroup"):
+    for path in map(pathlib.Path, glob.glob("/proc/[0-9]*/cgroup")):
         try:
             if pod_uid in path.read_text():
                 yield int(path.parent.name), (path.parent / "comm").read_text().strip()

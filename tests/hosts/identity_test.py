@@ -135,12 +135,15 @@ class Machine(HostCase):
 
 # Prints the states of its children, other than one zombie of its own that Skiff must not reap.
 AS_INIT = """
-import os, pathlib, subprocess, sys, skiff
+import contextlib, glob, os, pathlib, subprocess, sys, skiff
 from support import eventually, image
 assert os.getpid() == 1
 own = subprocess.Popen(["sh", "-c", "exit 7"])
 def zombies():
-    states = (path.read_text().split() for path in pathlib.Path("/proc").glob("[0-9]*/stat"))
+    states = []
+    for path in glob.glob("/proc/[0-9]*/stat"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            states.append(pathlib.Path(path).read_text().split())
     return [state[1] for state in states if state[2] == "Z" and int(state[0]) != own.pid]
 with skiff.Cluster() as cluster:
     cluster.load_image(sys.argv[1])

@@ -1,4 +1,5 @@
 """run, and Jobs without an image, on real processes."""
+import glob
 import pathlib
 import unittest
 
@@ -44,7 +45,7 @@ class ProcessTest(unittest.TestCase):
     def test_cancel_ends_the_process(self):
         def sleepers():
             found = 0
-            for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+            for path in map(pathlib.Path, glob.glob("/proc/[0-9]*/cmdline")):
                 try:
                     found += path.read_bytes() == b"sleep\x0086399\0"
                 except OSError:

@@ -3,6 +3,7 @@ their network namespaces."""
 
 import base64
 import contextlib
+import glob
 import http.client
 import json
 import os
@@ -31,7 +32,7 @@ class Pod(Namespace):
 def pids_with(marker):
     """The processes that have `marker` in their environment."""
     found = []
-    for entry in pathlib.Path("/proc").glob("[0-9]*/environ"):
+    for entry in map(pathlib.Path, glob.glob("/proc/[0-9]*/environ")):
         with contextlib.suppress(OSError):
             if marker.encode() in entry.read_bytes():
                 found.append(int(entry.parent.name))
