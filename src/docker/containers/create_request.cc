@@ -141,8 +141,9 @@ void FillMainContainer(const ContainerRecord& record, corev1::Container* contain
   // By ID, so that the image stays the same when its tag moves. Other nodes copy it from a server.
   container->set_image(record.image_id);
   container->set_image_pull_policy("Never");
-  for (const std::string& word : CommandOf(record))
+  for (const std::string& word : CommandOf(record)) {
     container->add_command(api::EscapeVariableReferences(word));
+  }
   StringMap env;
   for (const std::string& entry : StringsOf(record.config, "Env")) {
     const size_t equals = entry.find('=');

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/add_ons.h"
 #include "api/host_limitations.h"
+#include "api/storage.h"
 #include "base/status.h"
 #include "docker/http/errors.h"
 #include "docker/objects/records.h"
@@ -32,11 +33,9 @@ absl::StatusOr<std::string> WhyNetworksDoNotIsolate(const Context& context) {
   if (api::LacksFeature(*node, kNetworkPolicyFeature)) return kNoNetworkPolicy;
   SKIFF_ASSIGN_OR_RETURN(const api::ObjectPtr range,
                          context.objects->Get({"ServiceCIDR", "", "kubernetes"}));
-  const auto& annotations = range->meta().annotations();
-  const auto add_ons = annotations.find(api::kAddOnsAnnotation);
-  const bool disabled = add_ons != annotations.end() &&
-                        api::AddOns::Decode(add_ons->second).IsDisabled(api::AddOn::kNetworkPolicy);
-  return disabled ? kDisabledNetworkPolicy : "";
+  const api::AddOns add_ons =
+      api::AddOns::Decode(api::AnnotationValue(range->meta(), api::kAddOnsAnnotation));
+  return add_ons.IsDisabled(api::AddOn::kNetworkPolicy) ? kDisabledNetworkPolicy : "";
 }
 
 Json DescribeMember(const Network& network, const Container& container,
