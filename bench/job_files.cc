@@ -21,13 +21,7 @@ absl::StatusOr<Result> MeasureJobFiles(const char* name, const std::string& peer
        absl::StrCat(SKIFF_SOURCE_DIR, "/bench/job_files.py"), name, scratch.path(),
        absl::StrCat(size), absl::StrCat(rounds)},
       scratch);
-  Result result;
-  result.figures = run.Values("skiff ");
-  result.peer_name = peer;
-  result.peer = run.Values("peer ");
-  result.ratio = run.Values("")["ratio"];
-  if (result.figures.empty() || (!peer.empty() && result.ratio == 0)) return run.Failure();
-  return result;
+  return run.Comparison(peer);
 }
 
 }  // namespace
