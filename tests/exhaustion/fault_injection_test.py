@@ -232,16 +232,20 @@ class FaultInjection(InjectionCase):
             calls = []
             expected = self.confinement(calls.append, privileged)
             self.assertIn("null", expected)
+            self.assertEqual("/proc/sys proc ro" in expected, not privileged)
             looks = sorted({call for call in calls if call.caller == "shim"
                             and call.name in ("stat", "statx", "access", "readlink", "getdents")})
             self.assertTrue(looks)
+            failed = []
             for chosen in looks:
                 with self.subTest(chosen, privileged=privileged):
                     once = [chosen]
                     seen = self.confinement(lambda call, once=once: call in once and once.pop(),
                                             privileged)
+                    failed += [call.target for call in self.injector.failed]
                     if seen is not None:
                         self.assertEqual(seen, expected)
+            self.assertTrue(failed if privileged else "/proc/sys" in failed, failed)
 
     def test_a_resource_runs_out_and_comes_back(self):
         for error in fault_injector.PIDS, fault_injector.FILES, fault_injector.SPACE:
